@@ -3,7 +3,6 @@ package replica
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"slices"
@@ -38,8 +37,6 @@ type keptLogs struct {
 	watching bool
 	// hosted holds the partitions of deleted topics for which this process has had a replica or a log.
 	hosted map[partitionKey]bool
-	// neverKept is the result of findNeverKept. It does not change after the first image.
-	neverKept map[partitionKey]bool
 }
 
 // take removes a log from the set. Only its taker may rename or erase it.
@@ -210,7 +207,6 @@ func (m *Manager) keepFound(img *metadata.Image) {
 	if len(slices.Collect(kept.All(img)))+len(m.kept.snapshot()) == 0 {
 		return
 	}
-	m.kept.neverKept = m.findNeverKept(img)
 	for _, name := range slices.Sorted(maps.Keys(m.found)) {
 		_, topic, index := commitlog.ParseDirName(name)
 		var current metadata.UUID
@@ -241,24 +237,15 @@ func (m *Manager) keepFound(img *metadata.Image) {
 	}
 }
 
-// findNeverKept returns the partitions without local records that were deleted and restored while the
-// node was down. Their logs were not erased, so a missing one means the same as for any other topic:
-// usually, it was empty and had not been synced.
-func (m *Manager) findNeverKept(img *metadata.Image) map[partitionKey]bool {
-	never := map[partitionKey]bool{}
-	for t := range kept.All(img) {
-		if !t.IsRestored() || m.cfg.KnownDeletions == nil || m.cfg.KnownDeletions[t.ID] {
-			continue
-		}
-		for index := range t.Partitions() {
-			name := fmt.Sprintf("%s-%d", t.Name(), index)
-			never[partitionKey{t.ID, index}] = !slices.ContainsFunc(m.found[name], func(log foundLog) bool {
-				contents, err := commitlog.LookInto(m.cfg.Disk, log.dataDir.path+"/"+name)
-				return err != nil || contents.Used
-			})
-		}
+// mayHaveErased reports whether a missing log of a restored partition may have been erased. That requires a
+// process that had the log, and knew of the deletion. If none had it, the node was away or stopped before it
+// could create the log. If none knew, and the machine lost power, the log was empty and had not been synced.
+func (l *location) mayHaveErased() bool {
+	cfg := &l.manager.cfg
+	if cfg.KnownPartitions == nil || l.manager.kept.hasHosted(l.key()) || !l.manager.hasAllDirs() {
+		return true
 	}
-	return never
+	return l.index < cfg.KnownPartitions[l.topicID] && (cfg.Intact || cfg.KnownDeletions[l.topicID])
 }
 
 // reclaimKept gives the partition's kept log, if there is one, the partition's name, which is free.

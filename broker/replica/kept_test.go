@@ -50,17 +50,25 @@ func TestLogIsKeptIfItsTopicIsDeletedBeforeItIsCreated(t *testing.T) {
 	})
 }
 
-// A node that was away while a topic was created and deleted has erased nothing. If its log counted as
-// erased, a partition that it was to lead could stay offline.
-func TestLogThatTheNodeNeverHadDoesNotCountAsErased(t *testing.T) {
-	for _, stored := range []int32{0, 1} {
+// If a log counts as erased although it was not, a partition that the node was to lead can stay offline.
+func TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen(t *testing.T) {
+	for name, test := range map[string]struct {
+		created                    int32 // partitions whose logs an earlier process had created
+		knewDeletion, intact, want bool
+	}{
+		"away from the creation to the deletion":           {0, false, true, false},
+		"stopped before it had created the log":            {0, true, true, false},
+		"lost power before the deletion":                   {1, false, false, false},
+		"lost power after the deletion":                    {1, true, false, true},
+		"lost the log while it was down, without a reboot": {1, false, true, true},
+	} {
 		testCluster(t, 1, func(c *cluster) {
-			n := c.nodes[1]
-			n.manager.cfg.StoredPartitions = map[metadata.UUID]int32{topicID: stored}
+			cfg := &c.nodes[1].manager.cfg
+			cfg.KnownPartitions, cfg.KnownDeletions, cfg.Intact = map[metadata.UUID]int32{topicID: test.created}, map[metadata.UUID]bool{topicID: test.knewDeletion}, test.intact
 			c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
 			c.create(topicID, 1)
-			if p := n.manager.hosted(topicID, 0); p.restored != (stored > 0) {
-				t.Errorf("an earlier process knew %d partitions, and the log counts as restored: %t", stored, p.restored)
+			if got := c.nodes[1].manager.hosted(topicID, 0).restored; got != test.want {
+				t.Errorf("%s: the log counts as erased: %t, want %t", name, got, test.want)
 			}
 		})
 	}
@@ -69,7 +77,7 @@ func TestLogThatTheNodeNeverHadDoesNotCountAsErased(t *testing.T) {
 func TestNewLogOfARestoredTopicSurvivesAPowerLoss(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
 		n := c.nodes[1]
-		n.manager.cfg.StoredPartitions = map[metadata.UUID]int32{}
+		n.manager.cfg.KnownPartitions = map[metadata.UUID]int32{}
 		c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
 		c.create(topicID, 1)
 		n.crash(true)

@@ -57,15 +57,12 @@ type ManagerConfig struct {
 	Intact bool
 	// StoppedCleanly is set if the controller also relies on all logs having been closed.
 	StoppedCleanly bool
-	// KnownPartitions, if set, holds the number of partitions of each topic in the previous process's
-	// metadata log, as of the version from CreatedThrough. The logs of other partitions need not exist.
+	// KnownPartitions, if set, holds the number of partitions of each existing or kept topic in the previous
+	// process's metadata log, as of the version from CreatedThrough. Other partitions need not have logs.
 	KnownPartitions map[metadata.UUID]int32
 	// KnownDeletions, if set, holds the kept and restored topics at the end of that log. The previous
 	// process can't have kept, and then erased, the logs of any others.
 	KnownDeletions map[metadata.UUID]bool
-	// StoredPartitions, if set, holds the number of partitions of each existing or deleted topic at the end of
-	// that log. No earlier process has had a log of any other partition.
-	StoredPartitions map[metadata.UUID]int32
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
 	// were written. The quorum may have lost that metadata too (reused.go).
 	MetadataReplaced func() bool

@@ -65,23 +65,13 @@ func (l *location) wasNeverCreated() bool {
 	if cfg.KnownPartitions == nil || l.index < cfg.KnownPartitions[l.topicID] || l.restored || l.strayDir != "" {
 		return false
 	}
-	return l.hasNoTrace()
+	return l.manager.hasAllDirs() && !slices.ContainsFunc(l.manager.dirs, func(d *logDir) bool { return d.checkpoint.peek(l.name()) > 0 })
 }
 
-// wasNeverHosted reports whether the node has never had the partition of a restored topic, because it was away
-// from the partition's creation until its deletion. It then can't have erased a log.
-func (l *location) wasNeverHosted() bool {
-	stored := l.manager.cfg.StoredPartitions
-	return stored != nil && l.index >= stored[l.topicID] && !l.manager.kept.hasHosted(l.key()) && l.hasNoTrace()
-}
-
-// hasNoTrace reports whether all data directories are present, and none has a trace of the partition's records.
-func (l *location) hasNoTrace() bool {
-	cfg := &l.manager.cfg
-	if len(cfg.Missing) > 0 || slices.ContainsFunc(cfg.Dirs, func(d LogDir) bool { return d.Replaced || d.Returned }) {
-		return false
-	}
-	return !slices.ContainsFunc(l.manager.dirs, func(d *logDir) bool { return d.failed() != nil || d.checkpoint.peek(l.name()) > 0 })
+// hasAllDirs reports whether the data directories work, and are those of the previous process.
+func (m *Manager) hasAllDirs() bool {
+	return len(m.cfg.Missing) == 0 && !slices.ContainsFunc(m.cfg.Dirs, func(d LogDir) bool { return d.Replaced || d.Returned }) &&
+		!slices.ContainsFunc(m.dirs, func(d *logDir) bool { return d.failed() != nil })
 }
 
 // findDeletedLogs takes a replica offline if its directory was deleted while the node is running.

@@ -847,7 +847,7 @@ var found = []Bug{
 		Seen:  "a restored partition has no leader",
 		Cause: "its last leader had been away from its creation until its deletion, and reported the missing log as erased",
 		Fixed: "replica: don't count a log that a node never had as erased",
-		test:  "broker/replica.TestLogThatTheNodeNeverHadDoesNotCountAsErased",
+		test:  "broker/replica.TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen",
 	},
 	{
 		Name:  "restored-log-not-synced",
@@ -898,5 +898,12 @@ var found = []Bug{
 		Seen:  "a blocked port loses records with acks=1 that Kafka keeps",
 		Cause: "the demoted leader was replaced although it kept its session, and no follower had its last records",
 		Fixed: "controller: keep a demoted leader whose tail no follower has",
+	},
+	{
+		Name:  "uncreated-log-counts-as-erased",
+		Seen:  "a restored partition has no leader",
+		Cause: "its leader had stored the partition's metadata, but stopped before it created the log, and later reported that log as erased",
+		Fixed: "replica: decide by one rule whether a restored log was erased",
+		test:  "broker/replica.TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen",
 	},
 }
