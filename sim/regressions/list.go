@@ -906,4 +906,11 @@ var found = []Bug{
 		Fixed: "replica: decide by one rule whether a restored log was erased",
 		test:  "broker/replica.TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen",
 	},
+	{
+		Name:  "stale-leader-undeletes",
+		Seen:  "deleted records return after all in-sync replicas have lost power",
+		Cause: "a replica that had missed DeleteRecords was elected, because it had further uncommitted records",
+		Fixed: "decide: don't elect a stale replica that would undo a deletion",
+		test:  "broker/controller/decide.TestElectionWaitsOnlyForTheLastInSyncReplicas",
+	},
 }

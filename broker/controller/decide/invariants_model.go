@@ -318,7 +318,8 @@ func (m *partitionModel) newest(nodes nodeSet) int32 {
 }
 
 func (m *partitionModel) supersedes(a, b int32) bool {
-	return m.logs[a] != nil && m.logs[b] != nil && m.logs[a].Supersedes(&m.logs[b].Report)
+	return m.logs[a] != nil && m.logs[b] != nil && m.logs[a].Supersedes(&m.logs[b].Report) &&
+		!(slices.Contains(m.stale, a) && m.logs[a].OnlyUndeletes(&m.logs[b].Report))
 }
 
 // chain returns candidate, and the replicas whose logs supersede its log directly or through other logs.

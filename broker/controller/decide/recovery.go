@@ -24,7 +24,8 @@ import (
 //  2. Otherwise the candidate is elected, unless another replica's log supersedes the candidate's
 //     (see logreport.Report.Supersedes). A log from before a rollback of the metadata does not
 //     supersede that of an ELR member which was not ahead of the quorum: that member may have
-//     committed other records since.
+//     committed other records since. Nor does a stale replica's log, if it would bring deleted
+//     records back and has no evidence that the candidate lacks committed ones.
 //
 // The second rule waits for the reports of all registered replicas, up to a timeout that starts
 // with the candidate's report. If there is no candidate, only an unclean election chooses a leader,
@@ -186,7 +187,8 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 }
 
 func (r *recovery) supersedes(node, other int32) bool {
-	return r.logs[node].Supersedes(&r.logs[other].Report)
+	log, others := &r.logs[node].Report, &r.logs[other].Report
+	return log.Supersedes(others) && !(slices.Contains(r.stale, node) && log.OnlyUndeletes(others))
 }
 
 // successors returns candidate, and those of nodes whose logs supersede its log. That may be through

@@ -68,6 +68,13 @@ func (o *outage) electLongerAndWipe(highWatermark int64) {
 	o.restart(newDisk, 2)
 }
 
+// restartWithLongerStaleLog restarts all nodes after a power loss. Only the logs of 1 and 2 have the new start.
+func (o *outage) restartWithLongerStaleLog(start, staleHighWatermark int64) {
+	o.restart(unclean, 2, 1, 3)
+	o.logs[1].StartOffset, o.logs[2].StartOffset = start, start
+	o.logs[3].HighWatermark, o.logs[3].EndOffset = staleHighWatermark, 8
+}
+
 func TestElectionWaitsOnlyForTheLastInSyncReplicas(t *testing.T) {
 	for _, test := range []struct {
 		name, minISR string
@@ -108,6 +115,9 @@ func TestElectionWaitsOnlyForTheLastInSyncReplicas(t *testing.T) {
 			o.logs[2].EndOffset, o.logs[2].Epochs = 0, nil
 		}, 1},
 		{"the one with more uncommitted records is elected and loses its disk", "2", func(o *outage) { o.electLongerAndWipe(5) }, 1},
+		{"a stale replica has further records, but missed a deletion", "2", func(o *outage) { o.restartWithLongerStaleLog(2, 5) }, 1},
+		{"a stale replica has further records, and missed no deletion", "2", func(o *outage) { o.restartWithLongerStaleLog(0, 5) }, 3},
+		{"a stale replica missed a deletion, but has more committed records", "2", func(o *outage) { o.restartWithLongerStaleLog(2, 6) }, 3},
 
 		{"the one with more committed records is elected and loses its disk", "2", func(o *outage) { o.electLongerAndWipe(6) }, metadata.NoLeader},
 		{"both crash and one lacks committed records", "3", func(o *outage) {

@@ -115,6 +115,12 @@ func (r *Report) Disqualifies(other *Report) bool {
 	return r.Supersedes(other) && !onlyLags
 }
 
+// OnlyUndeletes reports whether r has records that other has deleted, but no evidence that other lacks
+// committed ones.
+func (r *Report) OnlyUndeletes(other *Report) bool {
+	return r.StartOffset < other.StartOffset && !r.Disqualifies(other)
+}
+
 // MayHaveReplaced reports whether r has committed records where other has records of a later epoch, none
 // of which is known to be committed. Either other is a backup from before it truncated those, or it
 // has won an unclean election.
