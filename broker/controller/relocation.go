@@ -114,10 +114,20 @@ func (c *Controller) detectRelocation() error {
 	return c.saveFormer()
 }
 
-// adoptFormer replaces the former addresses with those in the response to a heartbeat.
+// adoptFormer takes over the former addresses in the response to a heartbeat. The active controller
+// may not know all of this node's, for example after a quorum recovery. Those remain until metadata
+// that is as new as this node's registration has a node at them.
 func (c *Controller) adoptFormer(resp *kmsg.BrokerHeartbeatResponse) error {
 	if c.active.Load() == nil {
-		c.addresses.set(strings.Fields(string(tagged(&resp.UnknownTags, formerTag))))
+		adopted, image := strings.Fields(string(tagged(&resp.UnknownTags, formerTag))), c.Current()
+		known := slices.Clone(adopted)
+		if self := image.Brokers[c.cfg.NodeID]; self != nil && self.IncarnationID == c.incarnation {
+			for _, broker := range image.Brokers {
+				known = append(known, broker.ControllerAddress)
+			}
+		}
+		own := slices.DeleteFunc(slices.Clone(c.addresses.list()), func(a string) bool { return slices.Contains(known, a) })
+		c.addresses.set(append(own, adopted...))
 		c.addresses.admit(c.raft.LeaderAddress())
 	}
 	return c.saveFormer()

@@ -913,4 +913,10 @@ var found = []Bug{
 		Fixed: "decide: don't elect a stale replica that would undo a deletion",
 		test:  "broker/controller/decide.TestElectionWaitsOnlyForTheLastInSyncReplicas",
 	},
+	{
+		Name:  "copy-forgets-former-addresses",
+		Seen:  "a broker of a copied cluster connects to the original's voters",
+		Cause: "it adopted the former addresses of a recovered quorum, which no longer knew those voters",
+		Fixed: "controller: keep former addresses that the controller doesn't know",
+	},
 }
