@@ -33,16 +33,19 @@ const (
 	ActShare    Action = "share"    // a member of the share group Group
 )
 
-// The actions of an operator. They concern the first of Topics, and some only its Partition.
+// The actions of an operator. They concern the first of Topics, and some only its Partition. Those that
+// move or elect replicas may also name a topic of the cluster or of its coordinators.
 const (
 	ActRecreate      Action = "recreate"       // deletes the topic, and creates it with Config after the duration
 	ActUndo          Action = "undo"           // deletes the topic, and restores it after the duration
+	ActReplace       Action = "replace"        // deletes and creates the topic, and replaces it with the deleted one after the duration
 	ActAddPartition  Action = "add-partition"  // adds partitions, so that there are Partition+2
 	ActConfigure     Action = "configure"      // changes the settings in Config
 	ActDeleteRecords Action = "delete-records" // deletes all but the last Count records
 	ActReassign      Action = "reassign"       // moves the partition to Nodes, and cancels that after the duration, if any
 	ActMove          Action = "move"           // moves the replica on the first of Nodes to the log directory number Count
 	ActElect         Action = "elect"          // elects the preferred leader
+	ActDrain         Action = "drain"          // drains the first of Nodes, and undrains it after the duration
 	ActResetOffset   Action = "reset-offset"   // commits the offset Count for Group, without being a member
 	ActDeleteOffset  Action = "delete-offset"  // deletes the offset of Group
 	ActDeleteGroup   Action = "delete-group"   // deletes Group
@@ -85,6 +88,10 @@ var stepSettings = []struct {
 	{"segment.ms", []string{"500", "3000", "600000"}},
 	{"index.interval.bytes", []string{"128", "4096"}},
 	{"compression.type", []string{"producer", "lz4"}},
+	{"min.insync.replicas", []string{"2", "3"}},
+	{"max.message.bytes", []string{"300", "1048588", "1048588"}},
+	{localAgeKey, []string{"1", "1500", "-2"}},
+	{localBytesKey, []string{"2048", "-2"}},
 	{"message.timestamp.type", []string{"CreateTime", "LogAppendTime"}},
 }
 
@@ -93,12 +100,33 @@ func (a *Activity) Has(do Action) bool {
 	return a != nil && slices.ContainsFunc(a.Steps, func(s ActivityStep) bool { return s.Do == do })
 }
 
+// movesReplicas reports whether a step may move a replica to another node. a may be nil.
+func (a *Activity) movesReplicas() bool { return a.Has(ActReassign) || a.Has(ActDrain) }
+
+// restores reports whether a step restores a deleted topic. a may be nil.
+func (a *Activity) restores() bool { return a.Has(ActUndo) || a.Has(ActReplace) }
+
+// Renewals returns how often steps create a new topic with a name. a may be nil.
+func (a *Activity) Renewals(topic string) int {
+	return len(a.StepsOn(ActRecreate, topic)) + len(a.StepsOn(ActReplace, topic))
+}
+
+// MayRemove reports whether a partition may exist in one incarnation of a topic, and not in the next. a may be nil.
+func (a *Activity) MayRemove(topic string, partition int) bool {
+	return a.Renewals(topic) > 0 && partition >= a.topic(topic).Partitions
+}
+
 // StepsOn returns an operator's steps with an action on a topic. a may be nil.
-func (a *Activity) StepsOn(do Action, topic string) []ActivityStep {
+func (a *Activity) StepsOn(do Action, topic string) (steps []ActivityStep) {
 	if a == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(a.Steps), func(s ActivityStep) bool { return s.Do != do || s.Topics[0] != topic })
+	for i := range a.Steps {
+		if s := &a.Steps[i]; s.Do == do && s.Topics[0] == topic {
+			steps = append(steps, *s)
+		}
+	}
+	return steps
 }
 
 // topic returns the shared topic with a name, or nil. a may be nil.
@@ -109,6 +137,24 @@ func (a *Activity) topic(name string) *Topic {
 	return (&Cluster{Topics: a.Topics}).topic(name)
 }
 
+// versions returns a shared topic as it is at the start, and with the settings of each step. a may be nil.
+func (a *Activity) versions(name string) []Topic {
+	first := a.topic(name)
+	if first == nil {
+		return nil
+	}
+	all := []Topic{*first}
+	for _, s := range a.Steps {
+		if s.Topics[0] == name && s.Config != nil {
+			t := *first
+			t.Config = maps.Clone(t.Config)
+			maps.Copy(t.Config, s.Config)
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
 // incarnations returns the topics that the history may have. Requests can be delayed or repeated, so
 // each has the most aggressive cleanup that any step sets for its name.
 func (a *Activity) incarnations() (all []Topic) {
@@ -116,20 +162,16 @@ func (a *Activity) incarnations() (all []Topic) {
 		return nil
 	}
 	for _, t := range a.Topics {
-		name, count := t.Name, 1
+		name := t.Name
 		t.Config = maps.Clone(t.Config)
 		for _, s := range a.Steps {
-			if s.Topics[0] != name {
-				continue
-			}
-			if s.Do == ActRecreate {
-				count++
-			}
 			for key, value := range s.Config {
-				t.Config[key] = moreAggressive(key, t.Config[key], value)
+				if s.Topics[0] == name {
+					t.Config[key] = moreAggressive(key, t.Config[key], value)
+				}
 			}
 		}
-		for nth := range count + 1 {
+		for nth := range a.Renewals(name) + 2 { // Number 0 stands for an unknown incarnation.
 			t.Name = Renewed(name, nth)
 			all = append(all, t)
 		}
@@ -164,20 +206,21 @@ func (a *Activity) check(p *Plan) error {
 			return fmt.Errorf("activity.topics[%d]: duplicate topic name %q", i, t.Name)
 		}
 	}
+	specs := actionSpecs()
 	for i := range a.Steps {
-		if err := a.checkStep(p, &a.Steps[i]); err != nil {
+		if err := a.checkStep(p, specs, &a.Steps[i]); err != nil {
 			return fmt.Errorf("activity.steps[%d]: %w", i, err)
 		}
 	}
 	return nil
 }
 
-func (a *Activity) checkStep(p *Plan, s *ActivityStep) error {
-	i := slices.IndexFunc(actionSpecs(), func(row actionSpec) bool { return row.name == s.Do })
+func (a *Activity) checkStep(p *Plan, specs []actionSpec, s *ActivityStep) error {
+	i := slices.IndexFunc(specs, func(row actionSpec) bool { return row.name == s.Do })
 	switch {
 	case i < 0:
 		var names []string
-		for _, row := range actionSpecs() {
+		for _, row := range specs {
 			names = append(names, string(row.name))
 		}
 		return fmt.Errorf("do must be one of %s, got %q", strings.Join(names, ", "), s.Do)
@@ -187,13 +230,13 @@ func (a *Activity) checkStep(p *Plan, s *ActivityStep) error {
 		return errors.New("topics must not be empty")
 	case s.Partition < 0 || s.Count < 0 || s.Pause < 0:
 		return errors.New("partition, count and pause must not be negative")
-	case actionSpecs()[i].needs&needsGroup != 0 && s.Group == "":
+	case specs[i].needs&needsGroup != 0 && s.Group == "":
 		return fmt.Errorf("%s needs a group", s.Do)
-	case actionSpecs()[i].needs&needsID != 0 && s.ID == "":
+	case specs[i].needs&needsID != 0 && s.ID == "":
 		return fmt.Errorf("%s needs an id", s.Do)
-	case actionSpecs()[i].needs&needsPause != 0 && s.Pause == 0:
+	case specs[i].needs&needsPause != 0 && s.Pause == 0:
 		return fmt.Errorf("%s needs a pause", s.Do)
-	case actionSpecs()[i].needs&needsNodes != 0 && len(s.Nodes) == 0, slices.ContainsFunc(s.Nodes, func(n int) bool { return n < 1 || n > p.Cluster.Nodes }):
+	case specs[i].needs&needsNodes != 0 && len(s.Nodes) == 0, slices.ContainsFunc(s.Nodes, func(n int) bool { return n < 1 || n > p.Cluster.Nodes }):
 		return fmt.Errorf("nodes must be between 1 and %d, got %v", p.Cluster.Nodes, s.Nodes)
 	case s.Do == ActMove && s.Count == 0:
 		return errors.New("move needs the number of a directory in count")
@@ -201,7 +244,7 @@ func (a *Activity) checkStep(p *Plan, s *ActivityStep) error {
 		return fmt.Errorf("protocol must be empty, %s or %s, got %q", ConsumerProtocol, StreamsProtocol, s.Protocol)
 	}
 	for _, name := range s.Topics {
-		if a.topic(name) == nil && (s.Do != ActReassign && s.Do != ActElect || p.Cluster.movable(name) == nil || p.Cluster.HasTopic(name)) {
+		if a.topic(name) == nil && (!slices.Contains([]Action{ActReassign, ActMove, ActElect}, s.Do) || p.Cluster.movable(name) == nil) {
 			return fmt.Errorf("topics: the activity has no topic %q", name)
 		}
 	}

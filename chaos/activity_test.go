@@ -6,16 +6,33 @@ import (
 	"testing"
 )
 
-func TestHundredSeedsHaveEveryAction(t *testing.T) {
-	var plans []Plan
-	for seed := range uint64(100) {
-		if p := Draw(1000 + seed); p.Activity != nil {
-			plans = append(plans, p)
+func TestActivitiesHaveEveryShapeAndFaultsOfZones(t *testing.T) {
+	t.Parallel()
+	seen, zoneFaults := map[shape]bool{}, 0
+	for seed := range seedsOf("activity", 400) {
+		p := Draw(seed)
+		if promises := p.Promises(); p.Validate() != nil || !promises.Progress || len(lossyTopics(p)) > 0 {
+			t.Fatalf("seed %d: got the error %v and the promises %+v, want progress and no loss", seed, p.Validate(), promises)
+		}
+		c := p.Cluster
+		c.Quorum.Bootstrap = false
+		seen[shape{c.Nodes, c.Racks, c.Quorum}] = true
+		if c.Nodes == 6 && c.Racks == 3 && slices.ContainsFunc(p.Schedule, func(f Fault) bool {
+			return slices.Contains([]Selector{"nodes/1,4", "nodes/2,5", "nodes/3,6"}, f.Target)
+		}) {
+			zoneFaults++
 		}
 	}
-	for _, row := range actionSpecs() {
-		if !slices.ContainsFunc(plans, func(p Plan) bool { return p.Activity.Has(row.name) }) {
-			t.Errorf("no plan has a step %s", row.name)
+	if len(seen) != len(shapes) || zoneFaults < 3 {
+		t.Errorf("got the shapes %v, and %d plans with a fault of one of three zones; want all shapes, and at least 3 plans", seen, zoneFaults)
+	}
+}
+
+func TestFinalSettingsDecideAboutCleanup(t *testing.T) {
+	p := emptyActivity(Stream(1, ""), 1, RunDefault)
+	for policy, want := range map[string]bool{"compact": true, "delete": false} {
+		if _, got := p.WithSettings("m0", map[string]string{"cleanup.policy": policy}).Cleans("m0"); got != want {
+			t.Errorf("with the final policy %s, compaction is required: %t, want %t", policy, got, want)
 		}
 	}
 }
@@ -25,14 +42,14 @@ func TestInvalidStepsAreRejected(t *testing.T) {
 		"do must be one of produce":   func(s *ActivityStep) { s.Do = "Produce" },
 		"within the fault phase":      func(s *ActivityStep) { s.At = 0 },
 		"topics must not be empty":    func(s *ActivityStep) { s.Topics = nil },
-		`has no topic "t0"`:           func(s *ActivityStep) { s.Topics = []string{"t0"} },
+		`has no topic "t0"`:           func(s *ActivityStep) { s.Do, s.Topics = ActUndo, []string{"t0"} },
 		"must not be negative":        func(s *ActivityStep) { s.Partition = -1 },
 		"delete-group needs a group":  func(s *ActivityStep) { s.Do = ActDeleteGroup },
 		"produce needs a pause":       func(s *ActivityStep) { s.Do = ActProduce },
 		"nodes must be between 1 and": func(s *ActivityStep) { s.Do, s.Nodes = ActReassign, []int{99} },
 		"an initial value for flush":  func(s *ActivityStep) { s.Config = map[string]string{"flush.ms": "1"} },
 	} {
-		p := generateActivity(1, RunDefault)
+		p := emptyActivity(Stream(1, ""), 1, RunDefault)
 		p.Activity.Steps = []ActivityStep{{At: p.Phases.Calm, Do: ActElect, Topics: []string{"m0"}}}
 		if err := p.Validate(); err != nil {
 			t.Fatal(err)
@@ -45,7 +62,7 @@ func TestInvalidStepsAreRejected(t *testing.T) {
 }
 
 func TestPromisesCoverEverySettingOfAStep(t *testing.T) {
-	p := generateActivity(1, RunDefault)
+	p := emptyActivity(Stream(1, ""), 1, RunDefault)
 	p.Activity.Topics[0].Config["cleanup.policy"], p.Activity.Steps = "delete", nil
 	if p.Promises().Vanish(Renewed("m0", 1)).Compacted {
 		t.Error("the topic counts as compacted without a step")

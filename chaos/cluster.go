@@ -204,8 +204,8 @@ func (c *Cluster) checkTopic(t Topic) error {
 		return fmt.Errorf("partitions must be between 1 and %d, got %d", partitionsMax, t.Partitions)
 	case t.FirstOffset < 0 || t.FirstOffset > firstOffsetMax:
 		return fmt.Errorf("first_offset must be between 0 and %d, got %d", int64(firstOffsetMax), t.FirstOffset)
-	case t.ReplicationFactor < 1 || t.ReplicationFactor > c.Nodes:
-		return fmt.Errorf("replication_factor must be between 1 and %d, the number of nodes, got %d", c.Nodes, t.ReplicationFactor)
+	case t.ReplicationFactor < 1 || t.ReplicationFactor > len(c.Brokers()):
+		return fmt.Errorf("replication_factor must be between 1 and %d, the number of brokers, got %d", len(c.Brokers()), t.ReplicationFactor)
 	}
 	const key = "min.insync.replicas"
 	value := c.setting(t, key, key, "1")

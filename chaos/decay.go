@@ -57,5 +57,5 @@ func (p *Plan) mayAddReplicas() bool {
 			return true
 		}
 	}
-	return false
+	return p.Activity.movesReplicas()
 }

@@ -66,7 +66,7 @@ func (p *Plan) mayLeaveOneDown() bool { return p.hasSpareReplicas(2) }
 
 // hasSpareReplicas is mayLeaveOneDown with a lower bound for min.insync.replicas.
 func (p *Plan) hasSpareReplicas(insyncMin int) bool {
-	return p.Cluster.Nodes >= 3 && len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations) == 0 && !slices.ContainsFunc(p.ClusterWithAppTopics().Topics, func(t Topic) bool {
+	return p.Cluster.Nodes >= 3 && len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations) == 0 && p.Activity == nil && !slices.ContainsFunc(p.ClusterWithAppTopics().Topics, func(t Topic) bool {
 		return slices.ContainsFunc(p.versions(t), func(version Topic) bool {
 			insync := p.Cluster.MinInsyncReplicas(version)
 			return insync < insyncMin || t.ReplicationFactor <= insync

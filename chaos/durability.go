@@ -74,7 +74,7 @@ func (p *Plan) Promises() history.Promises {
 		if all {
 			out.MayLoseAcksAll = append(out.MayLoseAcksAll, t.Name)
 		}
-		if all || (t.ReplicationFactor > 1 && len(p.Schedule)+len(p.Reassignments)+len(p.Operations) > 0) {
+		if all || t.ReplicationFactor > 1 && (len(p.Schedule)+len(p.Reassignments)+len(p.Operations) > 0 || p.Activity != nil) {
 			out.MayLoseAcksOne = append(out.MayLoseAcksOne, t.Name)
 		}
 		if v := p.vanishing(t, p.Schedule.clockAheadMax()); v.Head || v.Compacted {

@@ -3,6 +3,7 @@ package chaos
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -20,15 +21,15 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // DrawFor generates the plan for a seed with the given duration, but at least RunMin. Up to half a
 // minute is spent on forming the cluster, healing and reading; the rest is the fault phase.
 //
-// Faults are chosen as in swarm testing: each seed disables about half of the fault families and
+// Faults are chosen as in swarm testing: each seed disables many of the fault families and
 // picks sizes and rates for the others, because a little of everything finds fewer bugs. Some
 // families are sequences of related faults. The plan stays within the durability limits: records
 // acknowledged with acks=all must not be lost, except in a topic that allows unclean elections.
 //
-// That describes a mixed plan. [PlanKinds] lists the other kinds of plan, and their seeds. Some plans
-// of most kinds also have tiered topics, client profiles, an aged cluster or a small page cache.
+// [PlanKinds] lists the kinds of plan, and their seeds. Some plans of most kinds also have tiered
+// topics, client profiles, an aged cluster or a small page cache.
 func DrawFor(seed uint64, total time.Duration) Plan {
-	p := generateBySeed(PlanKinds(), seed, total)
+	p := generateBySeed(seed, total)
 	if p.ResumeWithin > 0 || p.BoundsDisk() {
 		generateConformance(&p)
 		return p
@@ -122,7 +123,7 @@ func generatePlan(seed uint64, total time.Duration, newest, defaults bool) Plan 
 		generateQuorum(&p)
 		generateGentle(&p)
 		generateMirrors(Stream(seed, "mirrors"), &p)
-		generateSideClients(&p)
+		p.addSome("side/", sideBehaviors)
 		generateFlicker(&p)
 		generateTriggered(&p)
 		generateSparse(&p)
@@ -138,15 +139,38 @@ func phasesOf(total time.Duration) Phases {
 	return Phases{Calm: Duration(edge / 2), Heal: Duration(edge), Read: Duration(edge), Faults: Duration(total - edge/2 - 2*edge)}
 }
 
+// An addition is an optional part of a plan. share is the fraction of the seeds that try it.
+type addition struct {
+	name  string
+	share float64
+	add   func(*rand.Rand, *Plan)
+}
+
+// addSome makes some of the additions, where they weaken no guarantee. Each has its own random stream.
+func (p *Plan) addSome(stream string, additions []addition) {
+	for _, a := range additions {
+		if r := Stream(p.Seed, stream+a.name); r.Float64() < a.share {
+			candidate := p.clone()
+			a.add(r, &candidate)
+			candidate.Schedule.sort()
+			p.adopt(candidate)
+		}
+	}
+}
+
 // adopt replaces p with candidate, and reports whether it did. It rejects a candidate that is
-// invalid, or that may lose acks=all records in a topic where p guarantees them.
+// invalid, that promises less progress, or that may lose acks=all records where p guarantees them.
 func (p *Plan) adopt(candidate Plan) bool {
-	before := p.Promises().MayLoseAcksAll
-	if candidate.Validate() != nil || slices.ContainsFunc(candidate.Promises().MayLoseAcksAll, func(t string) bool { return !slices.Contains(before, t) }) {
+	if candidate.Validate() != nil || candidate.Schedule.mixesDisks() || candidate.promisesLessThan(p) {
 		return false
 	}
 	*p = candidate
 	return true
+}
+
+func (p *Plan) promisesLessThan(other *Plan) bool {
+	own, others := p.Promises(), other.Promises()
+	return others.Progress && !own.Progress || slices.ContainsFunc(own.MayLoseAcksAll, func(t string) bool { return !slices.Contains(others.MayLoseAcksAll, t) })
 }
 
 // adoptFaults adds faults to the schedule if the plan stays valid and keeps its guarantees.

@@ -1,174 +1,120 @@
 package chaos
 
 import (
-	"cmp"
 	"math/rand/v2"
-	"slices"
 	"time"
 )
-
-// An actionSpec is a row of the table from which the steps of an activity are generated.
-type actionSpec struct {
-	name Action
-	// perMinute is the mean number of its steps, before a seed disables or favours it. A client has
-	// instead the number of its steps that run at a time, on average.
-	perMinute, clients float64
-	needs              stepFields
-	// generate sets the fields of a step that already has its time, a topic, a partition and a group.
-	generate func(r *rand.Rand, p *Plan, s *ActivityStep)
-}
-
-// stepFields is a set of the fields of a step.
-type stepFields uint
-
-const (
-	needsGroup stepFields = 1 << iota
-	needsID
-	needsNodes
-	needsPause
-)
-
-func actionSpecs() []actionSpec {
-	none := func(*rand.Rand, *Plan, *ActivityStep) {}
-	return []actionSpec{
-		{name: ActProduce, clients: 1, needs: needsPause, generate: none},
-		{name: ActTransact, clients: 1, needs: needsPause | needsID, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) { s.ID = pick(r, "mt0", "mt1") }},
-		{name: ActConsume, clients: 0.7, needs: needsPause, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) { s.Committed = r.IntN(2) == 0 }},
-		{name: ActJoin, clients: 2, needs: needsPause | needsGroup, generate: generateJoin},
-		{name: ActShare, clients: 0.6, needs: needsPause | needsGroup, generate: func(_ *rand.Rand, _ *Plan, s *ActivityStep) { s.Group, s.Profile = "ms0", "" }},
-		{name: ActRecreate, perMinute: 4, generate: func(r *rand.Rand, p *Plan, s *ActivityStep) {
-			s.For, s.Config = exponential(r, 300*time.Millisecond, 3*time.Second), randomSetting(r)
-		}},
-		{name: ActUndo, perMinute: 3, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) {
-			s.For = exponential(r, 700*time.Millisecond, 4*time.Second)
-		}},
-		{name: ActAddPartition, perMinute: 3, generate: none},
-		{name: ActConfigure, perMinute: 10, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) { s.Config = randomSetting(r) }},
-		{name: ActDeleteRecords, perMinute: 6, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) { s.Count = pick(r, 0, 1, 7) }},
-		{name: ActReassign, perMinute: 12, needs: needsNodes, generate: generateStepReassignment},
-		{name: ActMove, perMinute: 6, needs: needsNodes, generate: func(r *rand.Rand, p *Plan, s *ActivityStep) {
-			s.Nodes, s.Count = []int{between(r, 1, p.Cluster.Nodes)}, between(r, 1, max(p.Cluster.Dirs, 1))
-		}},
-		{name: ActElect, perMinute: 8, generate: aimAtCoordinator},
-		{name: ActResetOffset, perMinute: 4, needs: needsGroup, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) { s.Count = pick(r, 0, 5, 1000) }},
-		{name: ActDeleteOffset, perMinute: 4, needs: needsGroup, generate: none},
-		{name: ActDeleteGroup, perMinute: 4, needs: needsGroup, generate: none},
-	}
-}
 
 // ActivitySession is the session timeout of an activity's group members.
 const ActivitySession = Duration(2 * time.Second)
 
-// generateActivity generates a plan with random operations. Its cluster, its faults and its operations
-// are generated independently of each other.
-func generateActivity(seed uint64, total time.Duration) Plan {
-	p := Plan{Version: PlanVersion, Seed: seed, Phases: phasesOf(max(total, RunMin)), Activity: &Activity{}}
+// A shape is a layout of nodes. Zones are racks with two brokers each.
+type shape struct {
+	nodes, racks int
+	quorum       Quorum
+}
+
+// shapes lists the layouts of the plans with an activity. Large ones are rare, because every node costs time.
+var shapes = []option[shape]{
+	{shape{nodes: 3}, 34},
+	{shape{nodes: 3, racks: 3}, 10},
+	{shape{nodes: 4}, 22},
+	{shape{nodes: 4, racks: 2}, 10},
+	{shape{nodes: 4, quorum: Quorum{Single: true, Dedicated: true}}, 4},
+	{shape{nodes: 5, quorum: Quorum{Five: true}}, 4},
+	{shape{nodes: 6, racks: 3}, 7},
+	{shape{nodes: 6, quorum: Quorum{Dedicated: true}}, 6},
+	{shape{nodes: 7, racks: 2, quorum: Quorum{Dedicated: true}}, 3},
+}
+
+// shapeAttemptsMax limits the search for a cluster that can have a given family of faults.
+const shapeAttemptsMax = 200
+
+// generateActivity generates a plan with random operations. Its cluster, its faults, its other clients and
+// its operations are chosen independently, except that a later choice is dropped if it does not fit.
+func generateActivity(seed, turn uint64, total time.Duration) (p Plan) {
 	r := Stream(seed, "activity")
-	for p.Cluster.Nodes < voters || p.Cluster.Topics[0].ReplicationFactor < 3 || p.Cluster.MinInsyncReplicas(p.Cluster.Topics[0]) != 2 {
-		p.Cluster = randomCluster(r)
+	// The rare families take turns, so that a short campaign has all of them.
+	for range shapeAttemptsMax {
+		if p = emptyActivity(r, seed, total); p.tryFamily(r, *variant(rareFamilies(), turn)) {
+			break
+		}
 	}
-	p.Cluster.Nodes = max(p.Cluster.Nodes, between(r, voters, voters+1)) // With a spare node, reassignments copy data.
+	addRandomFamilies(Stream(seed, "schedule"), &p)
+	p.addSome("activity/features/", activityAdditions)
+	generateSteps(&p)
+	generateTriggered(&p)
+	p.fitRecords()
+	return p
+}
+
+// emptyActivity returns a plan without steps or faults. The clients of its first topic show that the
+// operations do not disturb others.
+func emptyActivity(r *rand.Rand, seed uint64, total time.Duration) Plan {
+	p := Plan{Version: PlanVersion, Seed: seed, Phases: phasesOf(max(total, RunMin)), Activity: &Activity{}}
+	c, layout := &p.Cluster, weighted(r, shapes)
+	for c.Nodes == 0 || c.Topics[0].ReplicationFactor < 3 {
+		*c = randomCluster(r)
+	}
 	if hasDefaults(seed) {
-		p.Cluster.useDefaults()
+		c.useDefaults()
 	}
-	p.Cluster.Topics, p.Cluster.Dirs = p.Cluster.Topics[:1], between(r, 1, 2)
-	// This topic shows that the operations do not disturb others.
-	p.Producers = []Producer{{Topics: []string{"t0"}, Acks: "all", Idempotent: true, BatchBytes: 1 << 10, RecordsPerSecond: 2, ValueBytes: 50, MaxInFlight: 5}}
+	c.Nodes, c.Racks, c.Quorum, c.Topics, c.Dirs = layout.nodes, layout.racks, layout.quorum, c.Topics[:1], between(r, 1, 2)
+	first := []string{c.Topics[0].Name}
+	p.Producers, p.Consumers = []Producer{randomProducer(r, first, float64(between(r, 3, 12)))}, []Consumer{randomConsumer(r, first)}
+	p.Producers[0].Acks, p.Consumers[0].Pause = "all", millis(between(r, 200, 1000))
+	if c.Racks > 0 {
+		c.Config[replicaSelectorKey], p.Consumers[0].Rack = rackAwareSelector, between(r, 1, c.Racks)
+	}
 	p.configureOffsetsTopic(r)
 	p.configureTransactionsTopic(r)
 	p.useProtocol(r, &Group{Session: ActivitySession}, ConsumerProtocol)
 	p.useProtocol(r, &Group{Session: ActivitySession}, StreamsProtocol)
 	p.configureShareGroups(r)
-	p.Cluster.Config["log.cleaner.backoff.ms"], p.Cluster.Config["log.retention.check.interval.ms"] = "300", "1000"
+	c.Config["log.cleaner.backoff.ms"], c.Config["log.retention.check.interval.ms"] = "300", "1000"
 	for _, name := range []string{"m0", "m1"} {
-		t := p.Cluster.similarTopic(name, between(r, 1, 2))
+		t := c.similarTopic(name, between(r, 1, 2))
 		for _, setting := range stepSettings {
-			t.Config[setting.key] = pick(r, setting.values...)
+			if t.Config[setting.key] == "" {
+				t.Config[setting.key] = pick(r, setting.values...)
+			}
 		}
 		p.Activity.Topics = append(p.Activity.Topics, t)
 	}
-	generateBuggify(r, &p)
-	generateSnapshots(r, &p)
-	p.Schedule = generateSchedule(Stream(seed, "faults"), &p)
-	for _, row := range actionSpecs() {
-		// A restored partition may then need an unclean election (docs/undo.md), which no step requests.
-		if row.name == ActUndo && slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == PowerLoss && f.Target == Everyone }) {
-			continue
-		}
-		candidate, steps := p, slices.Concat(p.Activity.Steps, row.steps(Stream(seed, "steps/"+string(row.name)), &p))
-		slices.SortStableFunc(steps, func(a, b ActivityStep) int { return cmp.Compare(a.At, b.At) })
-		candidate.Activity = &Activity{Topics: p.Activity.Topics, Steps: steps}
-		if candidate.Validate() == nil { // Some faults erase deleted topics, which rules out undo.
-			p = candidate
-		}
-	}
-	generateTriggered(&p)
 	return p
 }
 
-// steps generates the steps of one action. As in swarm testing, a seed disables some actions and
-// favours others.
-func (row actionSpec) steps(r *rand.Rand, p *Plan) (steps []ActivityStep) {
-	lifetime := pick(r, 2*time.Second, 6*time.Second)
-	perSecond := row.perMinute / 60 * pick(r, 0, 1, 1, 3.0)
-	if row.clients > 0 {
-		perSecond = row.clients / lifetime.Seconds() * pick(r, 0.5, 1, 1.5)
-	}
-	if perSecond == 0 {
-		return nil
-	}
-	topics, end := p.Activity.Topics, p.Phases.FaultsEnd()
-	for at := p.Phases.Calm; ; {
-		if at += exponential(r, time.Duration(float64(time.Second)/perSecond), runMax); at >= end {
-			return steps
-		}
-		s := ActivityStep{At: at, Do: row.name}
-		for _, i := range r.Perm(len(topics))[:between(r, 1, len(topics))] {
-			s.Topics = append(s.Topics, topics[i].Name)
-		}
-		if row.needs&needsGroup != 0 {
-			s.Group = pick(r, "mg0", "mg1")
-		}
-		if row.clients > 0 {
-			s.For, s.Pause, s.Vanishes = millis(20)+exponential(r, lifetime, runMax), millis(pick(r, 100, 400)), r.IntN(2) == 0
-			s.Profile = pick(r, "", "", Java4Profile, Java3Profile, LibrdkafkaProfile, SaramaProfile)
-		} else {
-			s.Topics, s.Partition = s.Topics[:1], pick(r, 0, 0, 1, 2)
-		}
-		row.generate(r, p, &s)
-		s.For = min(s.For, end-at)
-		steps = append(steps, s)
-	}
+// activityAdditions lists the settings, faults and clients that a plan with an activity may also have. These
+// clients run to the end, so the checks can require that they miss nothing while steps move their
+// partitions and coordinators.
+var activityAdditions = []addition{
+	{"buggify", buggifySeeds, addBuggify},
+	{"snapshots", 1, generateSnapshots},
+	{"sessions", 1, generateFetchSessions},
+	{"listeners", listenerSeeds, addClientListener},
+	{"authentication", 0.1, addAuthentication},
+	{"bootstrap", bootstrapSeeds, func(_ *rand.Rand, p *Plan) { p.Cluster.Quorum.Bootstrap = true }},
+	{"cleanup", 0.25, addCleanup},
+	{"group", 0.3, addLastingGroup},
+	{"shares", 0.1, addShares},
+	{"copiers", 0.12, addCopiers},
+	{"keeper", 0.15, addKeeper},
+	{"monitor", 0.25, addMonitor},
+	{"mirror", 0.08, addMirror},
+	{"acls", 0.08, addACLChanges},
+	{"voters", 0.1, addVoterChanges},
+	{"memory", 0.1, func(_ *rand.Rand, p *Plan) { p.Cluster.limitMemory() }},
+	{"unclean", 0.3, func(_ *rand.Rand, p *Plan) { generateUnclean(p) }},
+	{"formation", 0.4, func(_ *rand.Rand, p *Plan) { generateFormationFaults(p) }},
+	{"misconfigurations", 0.5, func(_ *rand.Rand, p *Plan) { generateMisconfigurations(p) }},
+	{"succession", 0.3, addSuccession},
+	{"age", 0.1, func(r *rand.Rand, p *Plan) { p.Cluster.Age = randomAge(r) }},
 }
 
-// generateJoin mixes classic members and those of KIP-848 in the same groups, which converts them.
-func generateJoin(r *rand.Rand, _ *Plan, s *ActivityStep) {
-	s.Protocol, s.ID = pick(r, "", "", "", ConsumerProtocol, ConsumerProtocol, StreamsProtocol), pick(r, "", "", "i0", "i1")
-	if s.Protocol != "" {
-		s.Profile = ""
-	}
-	if s.Protocol == StreamsProtocol { // All members of such a group have the same topology.
-		s.Group, s.Topics, s.ID = "mw0", []string{"m0"}, ""
-	}
-}
-
-func generateStepReassignment(r *rand.Rand, p *Plan, s *ActivityStep) {
-	aimAtCoordinator(r, p, s)
-	for _, index := range r.Perm(p.Cluster.Nodes)[:p.Cluster.Topics[0].ReplicationFactor] {
-		s.Nodes = append(s.Nodes, index+1)
-	}
-	s.For = millis(pick(r, 0, 0, 1, 100))
-}
-
-// aimAtCoordinator makes some steps concern a topic of the coordinators.
-func aimAtCoordinator(r *rand.Rand, p *Plan, s *ActivityStep) {
-	if r.IntN(3) == 0 {
-		t := pick(r, p.Cluster.Internal()...)
-		s.Topics, s.Partition = []string{t.Name}, r.IntN(t.Partitions)
-	}
-}
-
-func randomSetting(r *rand.Rand) map[string]string {
-	setting := pick(r, stepSettings...)
-	return map[string]string{setting.key: pick(r, setting.values...)}
+// addLastingGroup adds a group whose sessions are as long as those of the activity's members.
+func addLastingGroup(r *rand.Rand, p *Plan) {
+	addGroup(r, p)
+	p.Groups[0].Members, p.Groups[0].Session = 2, ActivitySession
+	generateProtocols(r, p)
+	p.addSome("group/", []addition{{"hang", 0.4, addHang}, {"stranger", 0.8, addStranger}})
 }

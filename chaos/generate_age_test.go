@@ -8,12 +8,12 @@ import (
 func TestSeedsHaveAgedClustersAndRestores(t *testing.T) {
 	t.Parallel()
 	seeds := map[string][]uint64{}
-	for seed := uint64(agedFrom); seed < agedFrom+200; seed++ {
+	for seed := uint64(1); seed <= 400; seed++ {
 		p := Draw(seed)
 		if err := p.Validate(); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		if seed%focusEvery == 0 && kindOf(seed) != "focus" {
+		if kindOf(seed) == "expiry" || kindOf(seed) == "restore" {
 			if promises := p.Promises(); len(promises.MayLoseAcksAll) > 0 || !promises.Progress && p.Restore == nil {
 				t.Errorf("seed %d promises %+v, want progress and no loss", seed, promises)
 			}
@@ -21,7 +21,7 @@ func TestSeedsHaveAgedClustersAndRestores(t *testing.T) {
 		aged := p.Cluster.Age != nil
 		for feature, has := range map[string]bool{
 			"age": aged, "expiry": len(p.Side.Idlers) > 0, "a restore": p.Restore != nil, "an aged tier": aged && p.Cluster.ObjectStore,
-			"static members":     aged && len(p.Side.Renewers) > 0 && slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Static }),
+			"churn":              aged && p.Activity.Has(ActRecreate) && p.Activity.Has(ActJoin),
 			"high offsets":       slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool { return t.FirstOffset > 0 }),
 			"wrapping sequences": slices.ContainsFunc(p.Producers, func(p Producer) bool { return p.FirstSequence > 0 }),
 		} {
@@ -34,8 +34,8 @@ func TestSeedsHaveAgedClustersAndRestores(t *testing.T) {
 	}
 	for feature, found := range seeds {
 		t.Log(feature, found)
-		if len(found) < 4 || len(found) > 80 {
-			t.Errorf("%d of 200 seeds have %s, want 4 to 80", len(found), feature)
+		if len(found) < 4 || len(found) > 160 {
+			t.Errorf("%d of 400 seeds have %s, want 4 to 160", len(found), feature)
 		}
 	}
 }

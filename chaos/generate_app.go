@@ -62,7 +62,7 @@ func WithAppOf(p Plan, app App) Plan {
 	app.AddImpliedTopics()
 	p.Schedule = slices.DeleteFunc(retargetLeaders(&p, app.Topics), func(f Fault) bool { return f.Kind == SlowTopic })
 	p.Cluster = p.Cluster.ForApp()
-	p.Cluster.Topics, p.Cluster.GroupConfig = nil, nil
+	p.Cluster.Topics, p.Cluster.GroupConfig, p.Cluster.Quorum.Dedicated = nil, nil, false
 	app.Kills, app.NetworkFaults = generateKills(&p, &app), generateNetworkFaults(&p, &app)
 	p.App = &app
 	return p

@@ -51,6 +51,9 @@ func (c *Cluster) generateTimeouts(r *rand.Rand) {
 	c.Config["controller.quorum.election.timeout.ms"] = strconv.Itoa(silence / 2)
 }
 
+// The setting with which consumers fetch from a replica in their rack.
+const replicaSelectorKey, rackAwareSelector = "replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+
 // rackSeeds is the fraction of seeds whose nodes have racks.
 const rackSeeds = 0.4
 
@@ -69,7 +72,7 @@ func addRacks(r *rand.Rand, p *Plan) {
 		return
 	}
 	c.Racks = between(r, max(2, c.Nodes-1), c.Nodes)
-	c.Config["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+	c.Config[replicaSelectorKey] = rackAwareSelector
 	for i := range p.Consumers {
 		p.Consumers[i].Rack = between(r, 1, c.Racks)
 	}

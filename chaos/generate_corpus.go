@@ -36,12 +36,8 @@ func generateFromCorpus(seed, turn uint64, total time.Duration) Plan {
 	return vary(variant(corpus(), turn), seed, phasesOf(max(total, RunMin)))
 }
 
-// variations lists the changes to a stored plan. share is the fraction of seeds that try each one.
-var variations = []struct {
-	name  string
-	share float64
-	apply func(*rand.Rand, *Plan)
-}{
+// variations lists the changes to a stored plan.
+var variations = []addition{
 	{"flush", 0.3, flushEveryRecord},
 	{"timeouts", 0.2, func(r *rand.Rand, p *Plan) { p.Cluster.generateTimeouts(r) }},
 	{"buggify", 0.5, addBuggifyPoints},
@@ -66,14 +62,7 @@ func vary(stored *Plan, seed uint64, phases Phases) Plan {
 	p.Seed = seed
 	p.repeatEvents(Stream(seed, "corpus"), phases)
 	p.Cluster.configureInternalTopics()
-	for _, v := range variations {
-		if r := Stream(seed, "corpus/"+v.name); r.Float64() < v.share {
-			candidate := p.clone()
-			v.apply(r, &candidate)
-			candidate.Schedule.sort()
-			p.adopt(candidate)
-		}
-	}
+	p.addSome("corpus/", variations)
 	p.fitRecords()
 	return p
 }

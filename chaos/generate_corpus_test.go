@@ -41,7 +41,7 @@ func TestSeedsVaryEveryStoredPlan(t *testing.T) {
 		if err := p.Validate(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
-		if slices.EqualFunc(generateBySeed(PlanKinds(), seed, RunDefault).Schedule, vary(stored, seed, phasesOf(RunDefault)).Schedule, func(a, b Fault) bool { return a.At == b.At }) {
+		if slices.EqualFunc(generateBySeed(seed, RunDefault).Schedule, vary(stored, seed, phasesOf(RunDefault)).Schedule, func(a, b Fault) bool { return a.At == b.At }) {
 			varied[stored] = true
 		}
 	}

@@ -10,15 +10,14 @@ import (
 // keep the brokers' default timeouts and election rules, and replicate as docs/production.md recommends.
 
 const (
-	// defaultsSeeds is the fraction of the mixed and focused plans that do so.
-	defaultsSeeds = 0.55
 	// clusterTimingKeys matches the keys that those plans leave unset.
 	clusterTimingKeys patterns = "broker.*.ms controller.quorum.*.ms replica.lag.time.max.ms replica.fetch.*.ms replica.socket.timeout.ms *.recovery.timeout.ms empty.leader.election.enable"
 	// uncleanRecoverySeeds is the fraction of the other plans that limit unclean.recovery.timeout.ms.
 	uncleanRecoverySeeds = 0.15
 )
 
-func hasDefaults(seed uint64) bool { return Stream(seed, "defaults").Float64() < defaultsSeeds }
+// hasDefaults holds for five seeds in nine. It applies to activities, and to mixed and focused plans.
+func hasDefaults(seed uint64) bool { return seed%9 < 5 }
 
 // useDefaults removes a new cluster's timeouts, and gives it the recommended replication.
 func (c *Cluster) useDefaults() {

@@ -7,7 +7,7 @@ import (
 
 func TestSeedsHaveEveryDiskPlan(t *testing.T) {
 	seen := map[string]bool{}
-	for seed := uint64(agedFrom); len(seen) < 3; seed++ {
+	for seed := uint64(1); len(seen) < 3; seed++ {
 		if seed > 1000 {
 			t.Fatalf("got %v, want plans with a small cache and with each bound", seen)
 		}

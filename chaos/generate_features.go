@@ -33,9 +33,9 @@ var features = []feature{
 // Gather extends a generated plan with all broker features that it lacks: transactions, each type
 // of group, retention and compaction, replica moves and others. The rest of the plan is kept,
 // except for faults that the new features forbid. The result is deterministic and shares no memory
-// with the argument. A plan with a migration or DiskBounds is returned unchanged.
+// with the argument. A plan with an activity, a migration or DiskBounds is returned unchanged.
 func Gather(plan Plan) Plan {
-	if plan.Migration != nil || plan.BoundsDisk() {
+	if plan.Activity != nil || plan.Migration != nil || plan.BoundsDisk() {
 		return plan.clone()
 	}
 	r, gathered := Stream(plan.Seed, "gather"), plan.clone()

@@ -12,8 +12,8 @@ func TestGatherAddsEveryFeature(t *testing.T) {
 	had, has := make([]int, len(features)), make([]int, len(features))
 	plans := 0
 	for seed := range uint64(seeds) {
-		generated := generateBySeed(PlanKinds(), seed, RunDefault) // the faults of tiered plans rule out node operations
-		if generated.Migration == nil {
+		generated := generateBySeed(seed, RunDefault) // the faults of tiered plans rule out node operations
+		if generated.Activity == nil && generated.Migration == nil {
 			plans++
 		}
 		before := text(t, generated)
@@ -50,8 +50,8 @@ func TestGatherAddsEveryFeature(t *testing.T) {
 
 // The source and destination of gathered copiers have no retention or compaction.
 func TestGatheredCopiersUseTopicsWithoutCleanup(t *testing.T) {
-	for seed := range uint64(300) {
-		plan := Gather(Draw(seed))
+	for seed := range uint64(150) {
+		plan := Gather(Draw(2 * seed)) // Odd seeds have an activity.
 		for i := range plan.Cluster.Topics {
 			plan.Cluster.Topics[i].FirstOffset = 0 // counts for Trims, but removes no record
 		}

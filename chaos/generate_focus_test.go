@@ -11,16 +11,13 @@ import (
 // the fault phase.
 func TestFocusedPlansAreValid(t *testing.T) {
 	for _, total := range []time.Duration{RunMin, RunDefault, 5 * time.Minute} {
-		for seed := uint64(0); seed < 400; seed += focusEvery {
+		for seed := range seedsOf("focus", 600) {
 			p := DrawFor(seed, total)
 			if !reflect.DeepEqual(p, DrawFor(seed, total)) {
 				t.Fatalf("seed %d yields different plans", seed)
 			}
 			if err := p.Validate(); err != nil || p.Phases.End().D() != total {
 				t.Fatalf("seed %d for %s lasts %s (error %v), want a valid plan of that length", seed, total, p.Phases.End(), err)
-			}
-			if PlanKindOf(seed, total).Name != "focus" {
-				continue
 			}
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
 				t.Errorf("seed %d for %s promises %+v, want progress and no loss", seed, total, promises)
@@ -51,12 +48,8 @@ func TestEachFocusExercisesItsSubsystem(t *testing.T) {
 	all := foci()
 	for i, f := range all {
 		seen, kinds := map[string]bool{}, map[Kind]int{}
-		for turn := range turns {
-			seed := uint64(focusEvery * (i + turn*len(all)))
-			if kindOf(seed) != "focus" {
-				continue
-			}
-			p := Draw(seed)
+		for seed := range uint64(turns) {
+			p := generateFocused(seed, uint64(i), RunDefault)
 			if !about[f.name](&p) {
 				t.Fatalf("seed %d does not focus on %s:\n%s", seed, f.name, text(t, p))
 			}

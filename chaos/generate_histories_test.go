@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// Each replication focus occurs in the first 30 seeds, is valid at any length, and has its faults.
+// Each replication focus occurs in the first 100 seeds, is valid at any length, and has its faults.
 func TestReplicationFociHaveTheirFaults(t *testing.T) {
 	t.Parallel()
 	early := map[string]bool{}
-	for seed, turn := range seedsOf("replication", 300) {
+	for seed, turn := range seedsOf("replication", 600) {
 		name := variant(replicationFoci(), turn).name
-		if seed <= 30 {
+		if seed <= MixSeeds {
 			early[name] = true
 		}
 		for _, total := range []time.Duration{RunMin, RunDefault, 3 * time.Minute} {
@@ -36,6 +36,6 @@ func TestReplicationFociHaveTheirFaults(t *testing.T) {
 		}
 	}
 	if len(early) != 3 {
-		t.Errorf("the first 30 seeds have the foci %v, want all 3", early)
+		t.Errorf("the first 100 seeds have the foci %v, want all 3", early)
 	}
 }

@@ -19,7 +19,7 @@ func (gen *generator) targetAndParams(k Kind) (Selector, Params) {
 			direction = "out"
 		}
 		return gen.victim(), Params{Direction: direction, Clients: gen.coin()}
-	case Bridge, Crash, Pause, HandOver, StallDisk, FailedLog:
+	case Bridge, Crash, Stop, Pause, HandOver, StallDisk, HungDisk, FailedLog, BlockPort, Reject, ForeignFiles:
 		return gen.victim(), Params{}
 	case Ring:
 		return Everyone, Params{}
@@ -35,14 +35,24 @@ func (gen *generator) targetAndParams(k Kind) (Selector, Params) {
 		return gen.victim(), Params{Call: 1 + gen.r.Int64N(1<<between(gen.r, 4, 14))}
 	case CrashAtPoint, PowerAtPoint:
 		return gen.point()
-	case PowerLoss:
+	case PowerLoss, Remount:
 		return gen.powerVictim(), Params{}
 	case CrashLoop:
 		return gen.victim(), Params{Every: millis(between(gen.r, 50, 3000))}
 	case OldVersion:
 		return gen.victimOrAll(), Params{}
-	case WipeDisk:
+	case WipeDisk, LostLog, FlippedBit:
 		return Node(gen.lost), Params{}
+	case MissingDir:
+		return Node(gen.lost), Params{Dir: 2}
+	case CloggedDir:
+		return gen.victim(), Params{Dir: between(gen.r, 1, max(gen.cluster.Dirs, 1))}
+	case SlowSync:
+		return gen.victimOrAll(), Params{Delay: &Delay{Distribution: "constant", Mean: millis(between(gen.r, 20, 800))}}
+	case NameServer:
+		return gen.victimOrAll(), Params{Delay: &Delay{Distribution: "constant", Mean: millis(between(gen.r, 100, 3000))}, Refuse: gen.coin()}
+	case CopyCluster:
+		return Node(between(gen.r, 1, gen.cluster.InitialVoters())), Params{Every: millis(between(gen.r, 2000, 6000))}
 	case SwapDisks:
 		return gen.pair()
 	case MemoryLimit:

@@ -92,7 +92,7 @@ var failingDirs = family{kind: FailedDir, probability: 0.6}
 
 // directory chooses a node and one of its log directories.
 func (gen *generator) directory() (Selector, Params) {
-	dir := between(gen.r, 2, gen.cluster.Dirs)
+	dir := between(gen.r, 2, max(gen.cluster.Dirs, 2))
 	if gen.r.IntN(4) == 0 {
 		dir = 1
 	}

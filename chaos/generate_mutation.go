@@ -96,14 +96,7 @@ func (p *Plan) preserves(before *Plan) bool {
 	if p.Validate() != nil || len(p.Schedule) > max(mutatedFaultsMax, len(before.Schedule)) {
 		return false
 	}
-	if p.Schedule.clockAheadMax() > max(int64(clockAheadLimit), before.Schedule.clockAheadMax()) {
-		return false
-	}
-	now, then := p.Promises(), before.Promises()
-	if then.Progress && !now.Progress {
-		return false
-	}
-	return !slices.ContainsFunc(now.MayLoseAcksAll, func(topic string) bool { return !slices.Contains(then.MayLoseAcksAll, topic) })
+	return p.Schedule.clockAheadMax() <= max(int64(clockAheadLimit), before.Schedule.clockAheadMax()) && !p.promisesLessThan(before)
 }
 
 // nearMs is the maximum distance from another fault's start or end at which a mutation places a

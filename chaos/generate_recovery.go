@@ -33,15 +33,14 @@ var disasters = []disaster{
 	{nodes: 5, minInsync: 4, generate: (*generator).restoreVoters},
 	{nodes: 4, minInsync: 2, generate: (*generator).cloneNode},
 	{nodes: 3, minInsync: 2, generate: (*generator).changeLogDirs},
-	{nodes: 5, minInsync: 3, generate: (*generator).restoreMinority},
 	{nodes: 3, minInsync: 2, singleVoter: true, generate: (*generator).loseQuorum},
+	{nodes: 5, minInsync: 3, generate: (*generator).restoreMinority},
 	{nodes: 3, minInsync: 2, singleVoter: true, generate: (*generator).restoreBeforePeerReturns},
 }
 
-// generateRecovery generates a plan with the disaster whose turn it is. The turns of the seeds that
-// have a focus do not count.
+// generateRecovery generates a plan with the disaster whose turn it is.
 func generateRecovery(seed, turn uint64, total time.Duration) Plan {
-	return variant(disasters, turn-turn/focusEvery-1).plan(seed, total)
+	return variant(disasters, turn).plan(seed, total)
 }
 
 // plan generates the plan for a seed with the recovery focus.

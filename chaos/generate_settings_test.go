@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -44,20 +43,18 @@ func TestFirstSeedsHaveExtremeSettings(t *testing.T) {
 		for _, line := range p.DescribeExtremes() {
 			owners[strings.Fields(line)[0]] = true
 		}
-		if seed <= 30 && len(p.Extremes) >= extremesMin {
+		if seed <= MixSeeds && len(p.Extremes) >= extremesMin {
 			varied++
 		}
-		if seed <= 30 && p.Schedule.has(Misconfigure) {
+		if seed <= MixSeeds && p.Schedule.has(Misconfigure) {
 			misconfigured++
 		}
 	}
-	if varied < 20 || misconfigured < 5 || len(owners) != 3 {
-		t.Errorf("of 30 seeds, %d have extremes and %d misconfigure nodes, and the owners are %v; want at least 20 and 5, and 3 types of owner", varied, misconfigured, owners)
+	if varied < 60 || misconfigured < 8 || len(owners) != 3 {
+		t.Errorf("of 100 seeds, %d have extremes and %d misconfigure nodes, and the owners are %v; want at least 60 and 8, and 3 types of owner", varied, misconfigured, owners)
 	}
-	ordinary := DrawUnfocused(1, RunDefault)
-	generateConformance(&ordinary)
-	if !reflect.DeepEqual(Draw(1), ordinary) {
-		t.Error("seed 1 is not an ordinary mixed plan")
+	if p := Draw(1); p.setsTimeouts() || len(p.Extremes) > 0 || !p.Activity.Has(ActJoin) || !p.Activity.Has(ActTransact) {
+		t.Error("seed 1, which the README shows, lacks the default settings, groups or transactions")
 	}
 }
 

@@ -14,13 +14,8 @@ const (
 	renewTopic = "r0" // is deleted and re-created
 )
 
-// sideBehaviors lists the functions that add a side client or an unusual client behaviour to a
-// plan. share is the fraction of seeds that try each one.
-var sideBehaviors = []struct {
-	name  string
-	share float64
-	add   func(*rand.Rand, *Plan)
-}{
+// sideBehaviors lists the side clients and unusual client behaviours of mixed plans.
+var sideBehaviors = []addition{
 	{"quiet", 0.16, addQuiet},
 	{"keepers", 0.17, addKeeper},
 	{"transactors", 0.12, addTransactors},
@@ -31,18 +26,6 @@ var sideBehaviors = []struct {
 	{"topic-changes", 0.15, addTopicChanges},
 	{"monitors", 0.4, addMonitor},
 	{"succession", 0.5, addSuccession},
-}
-
-// generateSideClients adds sideBehaviors to some plans, where they weaken no guarantee.
-func generateSideClients(p *Plan) {
-	for _, behavior := range sideBehaviors {
-		r := Stream(p.Seed, "side/"+behavior.name)
-		if r.Float64() < behavior.share {
-			candidate := p.clone()
-			behavior.add(r, &candidate)
-			p.adopt(candidate)
-		}
-	}
 }
 
 // addQuiet adds a topic with few records, written either at the start or sporadically, and a client
@@ -75,7 +58,7 @@ func addKeeper(r *rand.Rand, p *Plan) {
 	// Offsets are retained for seven days, so none may expire unless a clock is far ahead. Frequent
 	// expiry checks are not enabled in plans with other groups, because they remove an empty group
 	// without offsets, which resets its generation.
-	if p.Schedule.clockAheadMax() < int64(24*time.Hour) && len(p.Groups) == 0 {
+	if p.Schedule.clockAheadMax() < int64(24*time.Hour) && len(p.Groups) == 0 && p.Activity == nil {
 		p.Cluster.Config["offsets.retention.check.interval.ms"] = strconv.Itoa(between(r, 500, 5000))
 	}
 }

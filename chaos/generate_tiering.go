@@ -16,8 +16,8 @@ const recopyIntervalKey = "remote.log.compacted.copy.interval.ms"
 // DrawTiered is like DrawFor, but the plan always has tiered topics. If the seed's own plan cannot
 // have any, an unfocused one replaces it.
 func DrawTiered(seed uint64, total time.Duration) Plan {
-	p := generateBySeed(slices.DeleteFunc(PlanKinds(), func(k PlanKind) bool { return k.Name == "lasting" }), seed, total)
-	if !p.mayTier() || p.BoundsDisk() {
+	p := generateBySeed(seed, total)
+	if !p.mayTier() || p.BoundsDisk() || p.ResumeWithin > 0 {
 		p = DrawUnfocused(seed, total)
 	}
 	addTiering(&p)
@@ -41,7 +41,7 @@ func (p *Plan) mayTier() bool {
 
 // tieringAdditions lists the optional clients and faults that are added to a tiered plan. Each is
 // the precondition of a bug in another system. Without this list, a plan would rarely have several
-// of them at once.
+// of them at once. An activity takes their place.
 var tieringAdditions = []struct {
 	name  string
 	share float64
@@ -66,9 +66,12 @@ func addTiering(p *Plan) {
 	p.Cluster.ObjectStore = true
 	delete(p.Cluster.Config, InitialVersion) // older metadata versions do not support tiered storage
 	p.Cluster.generateTierSettings(r)
+	if p.Activity.restores() { // A tiered topic can be restored only while its objects are kept.
+		delete(p.Cluster.Config, purgeDelayKey)
+	}
 	restarts := p.mayRestart()
 	for _, each := range tieringAdditions {
-		if r := Stream(p.Seed, "tiering/"+each.name); r.Float64() < each.share && (restarts || !each.kills) {
+		if r := Stream(p.Seed, "tiering/"+each.name); r.Float64() < each.share && (restarts || !each.kills) && p.Activity == nil {
 			candidate := p.clone()
 			each.add(r, &candidate)
 			candidate.Schedule.sort()
@@ -83,6 +86,9 @@ func addTiering(p *Plan) {
 			}
 			tiered = append(tiered, t.Name)
 		}
+	}
+	if p.Activity != nil {
+		p.Activity.Topics[0].Config[tieredKey], p.Activity.Topics[1].Config[tieredKey] = "true", pick(r, "true", "false")
 	}
 	for i := range p.Side.Renewers {
 		p.tier(r, &p.Side.Renewers[i].Topic)
@@ -291,9 +297,11 @@ func addTierTriggers(r *rand.Rand, p *Plan) {
 }
 
 // mayRestart reports whether faults that stop a process may be added to a plan. They would hide
-// stuck state in a plan that has a focus, or has no such fault yet.
+// stuck state in a plan that restarts no node while other faults may follow.
 func (p *Plan) mayRestart() bool {
-	return p.Seed%focusEvery != 0 && slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.TakesProcess() })
+	return slices.ContainsFunc(p.Schedule, func(f Fault) bool {
+		return f.Kind.TakesProcess() && f.Kind != LateStart && f.End() < p.Phases.FaultsEnd()
+	})
 }
 
 // addUncleanElections adds faults that elect a replica whose log lacks records that are already

@@ -67,12 +67,17 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 			tiered = append(tiered, seed)
 			continue
 		}
-		want := generateBySeed(PlanKinds(), seed, RunDefault)
+		if p.ResumeWithin > 0 || p.BoundsDisk() {
+			continue
+		}
+		want := generateBySeed(seed, RunDefault)
 		generateConformance(&want)
 		generateUncleanRecovery(&want)
 		generateCommittedConsumer(&want)
 		generateProfiles(&want)
 		generateDeadLetters(&want)
+		generateAge(&want)
+		generateSmallCache(&want)
 		generateUndo(&want)
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
@@ -89,8 +94,9 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 
 // A node that is alone in its bootstrap list can't know of its cluster after it has lost its disk.
 func TestWipeIsNotAddedToAPlanWithALoneBootstrapNode(t *testing.T) {
-	p := DrawFor(4098654632, RunDefault)
-	if alone := p.Cluster.Quorum.Alone; alone == 0 || p.Schedule.has(WipeDisk) {
-		t.Errorf("want a plan with a node that is alone in its list, and without a wiped disk, got:\n%s", text(t, p))
+	p := basePlan()
+	p.Cluster.Quorum = Quorum{Bootstrap: true, Alone: 1}
+	if addWipe(Stream(1, ""), &p); p.Schedule.has(WipeDisk) {
+		t.Errorf("got the faults %v, want no wiped disk", p.Schedule)
 	}
 }

@@ -4,7 +4,7 @@ import "testing"
 
 func TestSeedsHaveEveryLastingFault(t *testing.T) {
 	seen := map[Kind]bool{}
-	for seed := range seedsOf("lasting", 4000) {
+	for seed := range seedsOf("lasting", 1100) {
 		p := Draw(seed)
 		from, ok := p.LastingFrom()
 		f := p.Schedule[0]

@@ -20,8 +20,8 @@ func TestMigrationsAreValidAndLoseNothing(t *testing.T) {
 			ordinary++
 		}
 	}
-	if len(kinds) != 3 || ordinary != 4 {
-		t.Errorf("got the peers %v and %d ordinary seeds with a migration, want all 3 kinds and 4 seeds", kinds, ordinary)
+	if len(kinds) != 3 || ordinary != 3 {
+		t.Errorf("got the peers %v and %d ordinary seeds with a migration, want all 3 kinds and 3 seeds", kinds, ordinary)
 	}
 }
 

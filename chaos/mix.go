@@ -10,128 +10,70 @@ type PlanKind struct {
 	Name        string
 	Description string // a phrase that states what such a plan tests
 
-	// The kind applies to the seeds from the seed `from` on whose remainder, when divided by every, is
-	// one of remainders. Its variants rotate, so that a short campaign covers all of them.
-	every      uint64
-	remainders []uint64
-	from       uint64
-	// A kind without remainders instead replaces a fraction of the replaceable plans: those whose random
-	// number between 0 and 1 is within band.
-	band        [2]float64
-	replaceable bool
-	// long requires a duration of at least RunDefault, and shortTimeouts a seed that does not keep the
-	// default timeouts.
-	long, shortTimeouts bool
-
-	// generate returns the plan. turn counts the earlier seeds with one of the kind's remainders.
+	// seeds is the number of seeds that have this kind among any MixSeeds consecutive ones.
+	seeds uint64
+	// long requires a duration of at least RunDefault. A shorter run gets a mixed plan instead.
+	long bool
+	// generate returns the plan. turn counts the earlier seeds of the kind. Variants rotate with it, so
+	// that a short campaign covers all of them.
 	generate func(seed, turn uint64, total time.Duration) Plan
 }
 
-const (
-	// One in focusEvery seeds has a focus, unless a long-lived plan replaces it.
-	focusEvery = 3
-	// agedFrom is the first seed that can have an aged cluster or a restore. The manual and the tests
-	// name some earlier ones.
-	agedFrom = 60
-)
+// MixSeeds is the number of seeds after which the kinds repeat.
+const MixSeeds = 100
 
-// PlanKinds returns the mix of plans. The first row that applies to a seed decides its kind. Some
-// kinds leave the first seeds to mixed plans, because short campaigns have few of those.
+// PlanKinds returns the mix of plans. Odd seeds have the first kind. The others take turns on the even
+// seeds.
 func PlanKinds() []PlanKind {
 	return []PlanKind{
-		{
-			Name: "focus", Description: "the clients, buggify points and faults that one subsystem needs",
-			every: focusEvery, remainders: []uint64{0}, replaceable: true, generate: withExtremes(generateFocused),
-		},
-		{
-			Name: "recovery", Description: "an operator's mistake or a disaster, and the recovery from it",
-			every: 10, remainders: []uint64{0}, generate: withExtremes(generateRecovery),
-		},
-		{
-			Name: "migration", Description: "clients switch to a second cluster and back",
-			every: 16, remainders: []uint64{15}, long: true, generate: withoutVariants(DrawMigration),
-		},
-		{
-			Name: "lasting", Description: "one fault that lasts, during which service must resume",
-			every: 27, remainders: []uint64{17}, from: 28, long: true, generate: generateLasting,
-		},
-		{
-			Name: "stopped", Description: "the files of stopped nodes are copied or damaged",
-			every: 27, remainders: []uint64{8}, generate: withoutVariants(generateStopped),
-		},
-		{
-			Name: "maintenance", Description: "faults while one node is down for maintenance",
-			every: 27, remainders: []uint64{23}, from: 28, generate: generateMaintenance,
-		},
-		{
-			Name: "planned", Description: "a rolling restart and node operations, without other faults",
-			every: 54, remainders: []uint64{41}, generate: withoutVariants(generatePlanned),
-		},
-		{
-			Name: "replication", Description: "many elections, a lasting one-way partition, or slow replicas",
-			every: 9, remainders: []uint64{4}, generate: withExtremes(generateReplicationFocus),
-		},
-		{
-			Name: "corpus", Description: "a variation of a stored plan that sets up a rare situation",
-			every: 18, remainders: []uint64{7, 11, 16}, from: 30, generate: withExtremes(generateFromCorpus),
-		},
-		{
-			Name: "mixed", Description: "a random subset of the kinds of fault and client",
-			every: 1, remainders: []uint64{0}, replaceable: true, generate: withoutVariants(generateMixed),
-		},
-		{
-			Name: "expiry", Description: "an aged cluster whose offsets and producer state expire",
-			band: [2]float64{0, 0.14}, from: agedFrom, generate: withoutVariants(generateExpiry),
-		},
-		{
-			Name: "churn", Description: "an aged cluster whose static members and topics are replaced",
-			band: [2]float64{0.14, 0.23}, from: agedFrom, generate: withoutVariants(generateChurn),
-		},
-		{
-			Name: "restore", Description: "all nodes are lost, and restored from the object store",
-			band: [2]float64{0.23, 0.31}, from: agedFrom, generate: withoutVariants(generateRestore),
-		},
-		{
-			Name: "activity", Description: "random operations of clients and operators on a few shared names",
-			band: [2]float64{0.31, 0.46}, from: agedFrom, long: true, generate: withoutVariants(generateActivity),
-		},
-		{
-			Name: "slow-topic", Description: "one topic's slow files must not hold up other writes",
-			band: [2]float64{0.76, 0.82}, from: agedFrom, long: true, shortTimeouts: true, generate: withoutVariants(generateSlowTopic),
-		},
-		{
-			Name: "bounded-reads", Description: "starts and elections must not read entire segments",
-			band: [2]float64{0.82, 0.88}, from: agedFrom, long: true, shortTimeouts: true, generate: withoutVariants(generateBoundedReads),
-		},
-		{
-			Name: "checkpoints", Description: "power losses within checkpoints and truncations",
-			band: [2]float64{0.88, 1}, from: agedFrom, shortTimeouts: true, generate: withoutVariants(generateCheckpoints),
-		},
+		{"activity", "random operations on a few shared topics and groups, during faults of any kind", MixSeeds / 2, true, withExtremes(generateActivity)},
+		{"mixed", "a random subset of the kinds of fault and client", 6, false, withoutVariants(generateMixed)},
+		{"focus", "the clients, buggify points and faults that one subsystem needs", 9, false, withExtremes(generateFocused)},
+		{"corpus", "a variation of a stored plan that sets up a rare situation", 10, false, withExtremes(generateFromCorpus)},
+		{"recovery", "an operator's mistake or a disaster, and the recovery from it", 6, false, withExtremes(generateRecovery)},
+		{"replication", "many elections, a lasting one-way partition, or slow replicas", 3, false, withExtremes(generateReplicationFocus)},
+		{"migration", "clients switch to a second cluster and back", 3, true, withoutVariants(DrawMigration)},
+		{"lasting", "one fault that lasts, during which service must resume", 3, true, generateLasting},
+		{"maintenance", "faults while one node is down for maintenance", 2, false, generateMaintenance},
+		{"expiry", "an aged cluster whose offsets and producer state expire", 2, false, withoutVariants(generateExpiry)},
+		{"stopped", "the files of stopped nodes are copied or damaged", 1, false, withoutVariants(generateStopped)},
+		{"planned", "a rolling restart and node operations, without other faults", 1, false, withoutVariants(generatePlanned)},
+		{"restore", "all nodes are lost, and restored from the object store", 1, false, withoutVariants(generateRestore)},
+		{"slow-topic", "one topic's slow files must not hold up other writes", 1, true, withoutVariants(generateSlowTopic)},
+		{"bounded-reads", "starts and elections must not read entire segments", 1, true, withoutVariants(generateBoundedReads)},
+		{"checkpoints", "power losses within checkpoints and truncations", 1, false, withoutVariants(generateCheckpoints)},
 	}
 }
 
 // PlanKindOf returns the kind of the plan that DrawFor generates.
 func PlanKindOf(seed uint64, total time.Duration) PlanKind {
-	kind, _ := selectKind(PlanKinds(), seed, total)
+	kind, _ := selectKind(seed, total)
 	return kind
 }
 
 // selectKind returns the kind of a seed's plan, and the seed's turn.
-func selectKind(kinds []PlanKind, seed uint64, total time.Duration) (kind PlanKind, turn uint64) {
-	kinds = slices.DeleteFunc(kinds, func(k PlanKind) bool {
-		return seed < k.from || k.long && total < RunDefault || k.shortTimeouts && hasDefaults(seed)
-	})
-	kind = kinds[slices.IndexFunc(kinds, func(k PlanKind) bool { return k.every > 0 && slices.Contains(k.remainders, seed%k.every) })]
-	u := Stream(seed, "long-lived").Float64()
-	if i := slices.IndexFunc(kinds, func(k PlanKind) bool { return k.band[0] <= u && u < k.band[1] }); i >= 0 && kind.replaceable {
-		return kinds[i], 0
+func selectKind(seed uint64, total time.Duration) (kind PlanKind, turn uint64) {
+	kinds := PlanKinds()
+	kind, turn = kinds[0], seed/2
+	if seed%2 == 0 {
+		// Seed 2 starts the first round. Each round has one seed of every kind that has any left.
+		cycle, place := (seed-2)/MixSeeds, (seed-2)%MixSeeds/2
+		round, left := uint64(0), slices.Clone(kinds[1:])
+		for place >= uint64(len(left)) {
+			place, round = place-uint64(len(left)), round+1
+			left = slices.DeleteFunc(left, func(k PlanKind) bool { return k.seeds == round })
+		}
+		kind, turn = left[place], cycle*left[place].seeds+round
 	}
-	return kind, seed/kind.every*uint64(len(kind.remainders)) + uint64(slices.Index(kind.remainders, seed%kind.every))
+	if kind.long && total < RunDefault {
+		kind = kinds[1]
+	}
+	return kind, turn
 }
 
 // generateBySeed generates a seed's plan, without the additions of DrawFor.
-func generateBySeed(kinds []PlanKind, seed uint64, total time.Duration) Plan {
-	kind, turn := selectKind(kinds, seed, total)
+func generateBySeed(seed uint64, total time.Duration) Plan {
+	kind, turn := selectKind(seed, total)
 	return kind.generate(seed, turn, total)
 }
 

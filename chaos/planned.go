@@ -11,7 +11,7 @@ const restartGap = Duration(3 * time.Second)
 // OnlyMaintains reports whether nothing disturbs the cluster but planned maintenance: an operator's
 // commands for nodes, and clean restarts of one node at a time while every topic has a spare replica.
 func (p *Plan) OnlyMaintains() bool {
-	if len(p.Schedule)+len(p.Operations) == 0 || p.Cluster.Buggify != nil || p.Cluster.InitialVoters() < voters || p.App != nil ||
+	if len(p.Schedule)+len(p.Operations) == 0 || p.Cluster.Buggify != nil || p.Cluster.InitialVoters() < voters || p.App != nil || p.Activity != nil ||
 		len(p.Reassignments)+len(p.VoterChanges) > 0 ||
 		slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool { return t.ReplicationFactor <= p.MinInsyncReplicasMax(t.Name) }) {
 		return false

@@ -76,7 +76,7 @@ var Probes = []Probe{
 
 // reachable returns the names of all probes, except those of features that the plan does not use.
 func (p *Plan) reachable() []string {
-	moves, transactions := len(p.Reassignments)+len(p.Operations) > 0 || p.Activity.Has(ActReassign), p.Transacts() || p.Activity.Has(ActTransact)
+	moves, transactions := len(p.Reassignments)+len(p.Operations) > 0 || p.Activity.movesReplicas(), p.Transacts() || p.Activity.Has(ActTransact)
 	groups, shares := len(p.Groups) > 0 || p.Activity.Has(ActJoin), len(p.Shares) > 0 || p.Activity.Has(ActShare)
 	replicaMoves := len(p.ReplicaMoves) > 0 || p.Activity.Has(ActMove)
 	unused := map[string]bool{

@@ -19,6 +19,8 @@ type Quorum struct {
 	Single bool `json:"single,omitempty"`
 	// Five makes the first five nodes controllers.
 	Five bool `json:"five,omitempty"`
+	// Dedicated leaves the broker role to the other nodes.
+	Dedicated bool `json:"dedicated,omitempty"`
 }
 
 // InitialVoters returns the number of voters after cluster formation. They are the lowest-numbered
@@ -31,6 +33,15 @@ func (c *Cluster) InitialVoters() int {
 		return 5
 	}
 	return min(c.Nodes, voters)
+}
+
+// Brokers returns the nodes that have the broker role.
+func (c *Cluster) Brokers() []int {
+	all := Everyone.numbers(c)
+	if c.Quorum.Dedicated {
+		return all[min(c.InitialVoters(), c.Nodes):]
+	}
+	return all
 }
 
 func (q *Quorum) check(nodes int) error {
@@ -102,6 +113,9 @@ func (p *Plan) checkVoters() error {
 	}
 	if len(p.VoterChanges) > 0 && len(p.Operations) > 0 {
 		return fmt.Errorf("voter_changes cannot be combined with operations, which also change the voters")
+	}
+	if p.Cluster.Quorum.Dedicated && (len(p.VoterChanges)+len(p.Operations)+len(p.Rights) > 0 || p.Restore != nil || p.App != nil) {
+		return fmt.Errorf("cluster.quorum: dedicated cannot be combined with voter changes, operations, rights, a restore or an app")
 	}
 	if p.Cluster.Quorum.Five && (len(p.VoterChanges)+len(p.Operations) > 0 || p.Schedule.has(LateStart) ||
 		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.has(hidesLoss) })) {

@@ -284,7 +284,7 @@ func (p *Plan) checkOperatorFaults() error {
 	}
 	if _, possible := p.MetadataRollback(); possible && p.changesMetadata() {
 		return errors.New("the faults may roll back metadata, so the plan must not have reassignments, replica moves, " +
-			"operations, rights, voter changes, quotas, mirrors, renewers or topic changes")
+			"operations, rights, voter changes, quotas, mirrors, renewers, topic changes or an activity")
 	}
 	if p.Schedule.ChangesAddresses() && len(p.VoterChanges)+len(p.Operations)+len(p.Rights) > 0 {
 		return errors.New("the faults change addresses, so the plan must not have voter changes, operations or rights")
@@ -295,7 +295,7 @@ func (p *Plan) checkOperatorFaults() error {
 // changesMetadata reports whether clients change metadata and expect the change to last.
 func (p *Plan) changesMetadata() bool {
 	return len(p.Reassignments)+len(p.ReplicaMoves)+len(p.Operations)+len(p.Rights)+len(p.VoterChanges)+
-		len(p.Cluster.Quotas)+len(p.Mirrors)+len(p.Side.Renewers)+len(p.Side.TopicChanges) > 0
+		len(p.Cluster.Quotas)+len(p.Mirrors)+len(p.Side.Renewers)+len(p.Side.TopicChanges) > 0 || p.Activity != nil
 }
 
 func (p *Plan) checkOperatorFault(index int) error {

@@ -29,7 +29,7 @@ const (
 func (t Topic) tiered() bool { return t.Config[tieredKey] == "true" }
 
 // versionsOf is like versions, but looks up the topic by name among the cluster's topics, the
-// mirrors and the renewers. It returns nil for an unknown topic.
+// mirrors, the renewers and the activity. It returns nil for an unknown topic.
 func (p *Plan) versionsOf(topic string) []Topic {
 	if t := p.Cluster.topic(topic); t != nil {
 		return p.versions(*t)
@@ -44,7 +44,7 @@ func (p *Plan) versionsOf(topic string) []Topic {
 			return []Topic{r.Topic}
 		}
 	}
-	return nil
+	return p.Activity.versions(topic)
 }
 
 // Tiers reports whether a topic is tiered at any time of the run.

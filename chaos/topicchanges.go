@@ -91,6 +91,16 @@ func (p *Plan) AtEnd() Cluster {
 	return c
 }
 
+// WithSettings returns the plan as if a topic whose settings it changes always had the given ones.
+func (p *Plan) WithSettings(topic string, config map[string]string) *Plan {
+	if len(p.versionsOf(topic)) < 2 && p.Activity.topic(topic) == nil {
+		return p
+	}
+	settled := *p
+	settled.Cluster.Topics, settled.Side.TopicChanges = []Topic{{Name: topic, Config: config}}, nil
+	return &settled
+}
+
 // Added reports whether a partition was added by a topic change.
 func (p *Plan) Added(at history.Partition) bool {
 	t := p.Cluster.topic(at.Topic)

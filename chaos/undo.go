@@ -10,7 +10,7 @@ const undoTopic = "d0"
 
 // checkUndo rejects plans in which a deleted topic may legitimately be gone before it is restored.
 func (p *Plan) checkUndo() error {
-	if !slices.ContainsFunc(p.Side.Renewers, func(r Renewer) bool { return r.RestoresAfter != 0 }) && !p.Activity.Has(ActUndo) {
+	if !slices.ContainsFunc(p.Side.Renewers, func(r Renewer) bool { return r.RestoresAfter != 0 }) && !p.Activity.restores() {
 		return nil
 	}
 	limitsUndo := func(config map[string]string) bool {
@@ -18,7 +18,7 @@ func (p *Plan) checkUndo() error {
 	}
 	if limitsUndo(p.Cluster.Config) || slices.ContainsFunc(p.Cluster.Own, func(o OwnSettings) bool { return limitsUndo(o.Config) }) || len(p.Operations) > 0 || p.Cluster.Age != nil ||
 		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == FullDisk || f.Kind == ClockStep || f.Kind == OldVersion }) {
-		return errors.New("side.renewers.restores_after and the step undo cannot be combined with full disks, clock steps, old versions, node operations, " +
+		return errors.New("side.renewers.restores_after and the steps undo and replace cannot be combined with full disks, clock steps, old versions, node operations, " +
 			"cluster.age, log.segment.delete.delay.ms or initial.metadata.version")
 	}
 	return nil
@@ -27,7 +27,7 @@ func (p *Plan) checkUndo() error {
 // generateUndo adds a client that deletes and restores a topic to some plans.
 func generateUndo(p *Plan) {
 	r := Stream(p.Seed, "undo")
-	if r.IntN(3) > 0 || len(p.Cluster.Topics) == 0 || p.Migration != nil || p.Restore != nil || len(p.Left()) > 0 || !p.Promises().Progress {
+	if r.IntN(3) > 0 || len(p.Cluster.Topics) == 0 || p.Activity != nil || p.Migration != nil || p.Restore != nil || len(p.Left()) > 0 || !p.Promises().Progress {
 		return
 	}
 	candidate := p.clone()

@@ -42,9 +42,13 @@ func (t tasks) broker(number int, at chaos.Duration) guest.Task {
 		}
 	}
 	settings["node.id"] = fmt.Sprint(number)
-	settings["process.roles"] = "broker"
-	if t.isController(number) {
+	switch {
+	case !t.isBroker(number):
+		settings["process.roles"] = "controller"
+	case t.isController(number):
 		settings["process.roles"] = "broker,controller"
+	default:
+		settings["process.roles"] = "broker"
 	}
 	settings["log.dirs"] = strings.Join(t.layout.LogDirs(number, t.plan.Cluster.LogDirs(guest.DataDir)), ",")
 	t.listen(settings, number)
@@ -85,10 +89,16 @@ func (t tasks) isController(number int) bool {
 	return number <= t.plan.Cluster.InitialVoters() || len(t.plan.VoterChanges) > 0
 }
 
+func (t tasks) isBroker(number int) bool { return slices.Contains(t.plan.Cluster.Brokers(), number) }
+
 // listen adds the listeners to a node's settings.
 func (t tasks) listen(settings map[string]string, number int) {
 	ip := t.host(number)
 	controller := fmt.Sprintf(",CONTROLLER://%s:%d", ip, workload.ControllerPort)
+	if !t.isBroker(number) {
+		settings["listeners"] = controller[1:]
+		return
+	}
 	if !t.plan.Cluster.ClientListener {
 		settings["listeners"] = fmt.Sprintf("PLAINTEXT://%s:%d", ip, parts.BrokerPort) + controller
 		return
@@ -107,7 +117,7 @@ func (t tasks) clients() clients.List {
 		if t.login != nil {
 			task.Cluster.Mechanism = external.OwnMechanism
 		}
-		for number := 1; number <= t.plan.Cluster.Nodes; number++ {
+		for _, number := range t.plan.Cluster.Brokers() {
 			host := t.layout.Address(number)
 			if t.plan.Schedule.ChangesAddresses() {
 				host = result.NodeName(number) // resolves to the node's current address

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
+	"odradek/internal/admin/operate"
+	"odradek/internal/base/passing"
 	"odradek/internal/base/pause"
 	"odradek/linearizability/history"
 )
@@ -83,7 +85,9 @@ func (a *activity) perform(ctx context.Context, index int, s chaos.ActivityStep)
 		p = a.unrecorded(name, "")
 		plan := chaos.ShareGroup{Name: s.Group, Topics: s.Topics, Pause: s.Pause, Release: 0.2, Reject: 0.1}
 		return runFor(ctx, p, s, func(ctx context.Context, _ *dialer) error { return ShareMember(ctx, p, plan, seed) })
-	case chaos.ActRecreate, chaos.ActUndo:
+	case chaos.ActDrain:
+		return a.drain(ctx, s)
+	case chaos.ActRecreate, chaos.ActUndo, chaos.ActReplace:
 		return a.topics[s.Topics[0]].replace(ctx, s)
 	case chaos.ActDeleteRecords:
 		return a.topics[s.Topics[0]].deleteRecords(ctx, p, s)
@@ -92,6 +96,16 @@ func (a *activity) perform(ctx context.Context, index int, s chaos.ActivityStep)
 	defer cancel()
 	_ = a.request(ctx, s) // The checks of responses judge the result.
 	return nil
+}
+
+// drain makes one attempt to drain a node, which it abandons at the end of the step. It then undrains the node.
+func (a *activity) drain(ctx context.Context, s chaos.ActivityStep) error {
+	operation, node := &operate.Operation{Client: a.client}, int32(s.Nodes[0])
+	limited, cancel := context.WithTimeout(ctx, s.For.D())
+	defer cancel()
+	_, _ = operation.Drain(limited, node) // The cluster may have too few other nodes.
+	<-limited.Done()
+	return passing.Repeat(ctx, retryBackoffMax, func() error { return operation.Undrain(ctx, node) })
 }
 
 // The records of an activity have activityKeys keys, and that fraction of them are tombstones.

@@ -25,6 +25,7 @@ type sharedTopic struct {
 
 	replacing sync.Mutex // held while the topic is deleted; guards the following
 	renewer   *renewer
+	created   int  // the number of incarnations so far
 	nth       int  // the current incarnation
 	restored  bool // it has been restored
 
@@ -41,38 +42,71 @@ func newSharedTopic(a *activity, topic chaos.Topic) *sharedTopic {
 
 // create creates the first incarnation. No node knows an earlier one, so it is settled immediately.
 func (t *sharedTopic) create(ctx context.Context) error {
-	t.nth = 1
+	t.created, t.nth = 1, 1
 	t.settle(0, 1)
 	return t.renewer.create(ctx)
 }
 
-// replace deletes the topic, and creates or restores it after the step's duration. It does nothing while an
-// earlier step is doing that.
+// replace performs a step that deletes the topic. It does nothing while an earlier one is in progress.
 func (t *sharedTopic) replace(ctx context.Context, s chaos.ActivityStep) error {
 	if !t.replacing.TryLock() {
 		return nil
 	}
 	defer t.replacing.Unlock()
 	r, changes := t.renewer, t.unsettle()
+	id, nth := r.id, t.nth
 	if err := r.remove(ctx); err != nil {
 		return err
 	}
-	pause.For(ctx, s.For.D())
-	if t.restored = s.Do == chaos.ActUndo; t.restored {
-		if err := r.restore(ctx, t.name); err != nil {
+	if s.Do == chaos.ActReplace {
+		if err := t.recreate(ctx, changes, nil); err != nil {
 			return err
 		}
-	} else {
-		r.invoke(history.Event{Op: history.DeleteTopic, Topic: chaos.Renewed(t.name, t.nth)})
-		t.nth++
-		r.plan.Topic.Config = maps.Clone(r.plan.Topic.Config)
-		maps.Copy(r.plan.Topic.Config, s.Config)
-		if err := r.create(ctx); err != nil {
-			return err
-		}
-		t.inheritDeletions()
 	}
+	pause.For(ctx, s.For.D())
+	switch s.Do {
+	case chaos.ActUndo:
+		return t.restore(ctx, changes, id, nth)
+	case chaos.ActRecreate:
+		t.abandon()
+		return t.recreate(ctx, changes, s.Config)
+	}
+	newer := r.id
+	t.abandon()
+	if err := t.restore(ctx, t.unsettle(), id, nth); err != nil {
+		return err
+	}
+	return removeTopic(ctx, r.client, t.name, newer)
+}
+
+// abandon records that the current incarnation will not return.
+func (t *sharedTopic) abandon() {
+	t.renewer.invoke(history.Event{Op: history.DeleteTopic, Topic: chaos.Renewed(t.name, t.nth)})
+}
+
+// recreate creates a new incarnation, with some changed settings.
+func (t *sharedTopic) recreate(ctx context.Context, changes int, config map[string]string) error {
+	r := t.renewer
+	r.plan.Topic.Config = maps.Clone(r.plan.Topic.Config)
+	maps.Copy(r.plan.Topic.Config, config)
+	if err := r.create(ctx); err != nil {
+		return err
+	}
+	t.created++
+	t.nth, t.restored = t.created, false
+	t.inheritDeletions()
 	go t.settleOnceKnown(ctx, changes, t.nth, r.id)
+	return nil
+}
+
+// restore gives the name back to a deleted incarnation.
+func (t *sharedTopic) restore(ctx context.Context, changes int, id kadm.TopicID, nth int) error {
+	t.renewer.id, t.nth, t.restored = id, nth, true
+	if err := t.renewer.restore(ctx, t.name); err != nil {
+		return err
+	}
+	t.inheritDeletions()
+	go t.settleOnceKnown(ctx, changes, nth, id)
 	return nil
 }
 

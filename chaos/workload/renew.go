@@ -113,21 +113,26 @@ func (r *renewer) create(ctx context.Context) error {
 	}
 }
 
-// remove deletes the topic by ID, so that a delayed request cannot delete the next incarnation.
+// remove deletes the current incarnation.
 func (r *renewer) remove(ctx context.Context) error {
+	return removeTopic(ctx, r.client, r.plan.Topic.Name, r.id)
+}
+
+// removeTopic deletes a topic by ID, so that a delayed request cannot delete the next one of that name.
+func removeTopic(ctx context.Context, client *kgo.Client, name string, id kadm.TopicID) error {
 	topic := kmsg.NewDeleteTopicsRequestTopic()
-	topic.TopicID = r.id
+	topic.TopicID = id
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Topics, req.TimeoutMillis = []kmsg.DeleteTopicsRequestTopic{topic}, int32(adminTimeout.Milliseconds())
 	for {
-		resp, err := req.RequestWith(ctx, r.client)
+		resp, err := req.RequestWith(ctx, client)
 		if err == nil && len(resp.Topics) == 1 {
 			if err = kerr.ErrorForCode(resp.Topics[0].ErrorCode); err == nil || errors.Is(err, kerr.UnknownTopicID) {
 				return nil
 			}
 		}
 		if !pause.For(ctx, retryBackoffMin) {
-			return fmt.Errorf("delete topic %s: %w", r.plan.Topic.Name, err)
+			return fmt.Errorf("delete topic %s: %w", name, err)
 		}
 	}
 }

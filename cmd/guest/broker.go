@@ -202,6 +202,11 @@ func metadataReporter(b *broker.Broker, decisions bool) func(*metadata.Image, *m
 				emit(guest.Line{Event: guest.EventRegistration, Leader: id, Point: node.Host, Entry: uint64(node.Epoch)})
 			}
 		}
+		for _, resource := range d.Configs {
+			if resource.Type == metadata.ResourceTopic {
+				emit(guest.Line{Event: guest.EventSettings, Topic: resource.Name, Settings: img.Config(resource), Entry: d.Version, Leader: -1})
+			}
+		}
 		for _, changed := range d.Topics {
 			if changed.Deleted {
 				emit(guest.Line{Event: guest.EventDeleted, Topic: changed.Name, TopicID: changed.ID.String(), Leader: -1})

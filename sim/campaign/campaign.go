@@ -40,6 +40,7 @@ type Tally struct {
 	Virtual, Wall                   time.Duration
 	ByKind                          map[string][]uint64 // failing seeds by kind of violation, ascending
 	Reached                         map[string]int      // for each probe, the number of simulations that reached it
+	Used                            map[string]int      // the same for each of chaos.Ingredients
 	Sometimes                       map[string]int      // for each Sometimes assertion, in how many simulations it was true
 	Reran                           int                 // simulations that were run twice
 	Differ                          []*Difference       // reruns that differed, sorted by seed
@@ -116,7 +117,7 @@ feed:
 }
 
 func newTally() *Tally {
-	return &Tally{ByKind: map[string][]uint64{}, Reached: map[string]int{}, Sometimes: map[string]int{}}
+	return &Tally{ByKind: map[string][]uint64{}, Reached: map[string]int{}, Used: map[string]int{}, Sometimes: map[string]int{}}
 }
 
 // has reports whether a seed belongs to the campaign.
@@ -154,6 +155,9 @@ func (t *Tally) add(r Record) {
 	t.Checks.Add(r.Checks)
 	for _, probe := range r.Reached {
 		t.Reached[probe]++
+	}
+	for _, name := range r.Used {
+		t.Used[name]++
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Sometimes)) {
 		t.Sometimes[name] += 0 // create the entry, so that Never can list it

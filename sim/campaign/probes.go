@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/chaos"
 	"odradek/internal/base/aging"
 	"odradek/sim/result"
 )
@@ -22,7 +23,16 @@ func (t *Tally) Missed() []string {
 	return missed
 }
 
-// PrintProbes writes how many seeds reached each probe, and which probes none reached.
+// Unused lists the kinds of fault, operation and client that no simulation had. It is empty for a campaign
+// that is too short to have every kind of plan.
+func (t *Tally) Unused() []string {
+	if t.Seeds() < chaos.MixSeeds || len(t.Used) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(chaos.Ingredients(), func(name string) bool { return t.Used[name] > 0 })
+}
+
+// PrintProbes writes how many seeds reached each probe, which probes none reached, and what none used.
 func (t *Tally) PrintProbes(w io.Writer) {
 	var names []string
 	for _, p := range result.Probes {
@@ -31,6 +41,9 @@ func (t *Tally) PrintProbes(w io.Writer) {
 	t.printReached(w, "", names)
 	if aged := aging.Names(); slices.ContainsFunc(aged, func(name string) bool { return t.Reached[name] > 0 }) {
 		t.printReached(w, "with age, ", aged)
+	}
+	if unused := t.Unused(); len(unused) > 0 {
+		fmt.Fprintf(w, "never used: %s\n", strings.Join(unused, ", "))
 	}
 	if missed := t.Missed(); len(missed) > 0 {
 		fmt.Fprintf(w, "required and never reached: %s\n", strings.Join(missed, ", "))

@@ -24,6 +24,7 @@ type Record struct {
 	Kinds     []string        `json:"kinds,omitempty"`     // kinds of violation
 	Open      []string        `json:"open,omitempty"`      // why the verdict is unknown or missing
 	Reached   []string        `json:"reached,omitempty"`   // probes
+	Used      []string        `json:"used,omitempty"`      // see chaos.Ingredients
 	Sometimes map[string]bool `json:"sometimes,omitempty"` // an app's Sometimes assertions
 	Hits      int             `json:"hits,omitempty"`      // faults that hit an app while it worked
 	Checks    *oracle.Report  `json:"checks,omitempty"`
@@ -36,6 +37,7 @@ func RecordOf(seed uint64, r *result.Result, err error) Record {
 	}
 	record := Record{
 		Seed: seed, Verdict: r.Verdict, Hash: fmt.Sprintf("%016x", r.Hash), VirtualNs: int64(r.Virtual), Kinds: r.Kinds(), Reached: r.Reached, Checks: r.Checks,
+		Used: r.Plan.Ingredients(r.Faults),
 	}
 	if r.App != nil {
 		record.Hits = r.App.Hits

@@ -18,6 +18,9 @@ type Calm struct {
 	// storeDelays holds the delays of the active faults that only slow the object store down.
 	storeDelays map[int]time.Duration
 	clockFaults map[int]clockFault
+	nodes       int
+	inForce     chaos.InForce
+	touched     map[int]clock.Time // by node: when a fault last started or ended on it
 }
 
 // clockFault is a fault that makes a wall clock wrong.
@@ -31,12 +34,13 @@ type clockFault struct {
 func NewCalm(plan *chaos.Plan) *Calm {
 	return &Calm{
 		since: clock.Time(plan.Phases.Calm), activeFaults: map[int]bool{}, buggify: plan.Cluster.Buggify != nil,
-		storeDelays: map[int]time.Duration{}, clockFaults: map[int]clockFault{},
+		storeDelays: map[int]time.Duration{}, clockFaults: map[int]clockFault{}, nodes: plan.Cluster.Nodes, touched: map[int]clock.Time{},
 	}
 }
 
 // Took records the start or end of a fault. A permanent fault counts only at its start.
 func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
+	c.touch(now, o)
 	if f := o.Fault; !o.Undo && f.Kind == chaos.StoreSlow && len(o.Nodes) > 0 && f.Params.Delay.Distribution == "constant" {
 		c.storeDelays[o.Index], c.activeFaults[o.Index] = f.Params.Delay.Mean.D(), true
 		return
@@ -56,6 +60,29 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	case len(o.Nodes) > 0 && o.Fault.Lasts() && !o.Fault.Stays:
 		c.activeFaults[o.Index] = true
 	}
+}
+
+// touch records which nodes a fault affects. A bridge cuts the links between the other nodes.
+func (c *Calm) touch(now clock.Time, o chaos.Outcome) {
+	act := chaos.Act{Index: o.Index, Fault: o.Fault, Nodes: slices.Clone(o.Nodes)}
+	if o.Fault.Kind == chaos.Bridge {
+		for _, link := range chaos.Links(o.Fault, o.Nodes, c.nodes) {
+			act.Nodes = append(act.Nodes, link.From)
+		}
+	}
+	if o.Undo {
+		c.inForce.End(o.Index)
+	} else {
+		c.inForce.Begin(act)
+	}
+	for _, node := range act.Nodes {
+		c.touched[node] = now
+	}
+}
+
+// Spares reports whether no fault or buggify point has affected a node since the given time.
+func (c *Calm) Spares(node int, since clock.Time) bool {
+	return !c.buggify && c.touched[node].Add(recoveryTime) < since && !slices.ContainsFunc(c.inForce, func(a chaos.Act) bool { return a.Hits(node) })
 }
 
 // ClockError returns the maximum error that clock faults can have caused in a duration that nodes

@@ -15,13 +15,13 @@ import (
 // scanCompaction finds a compacted log that exceeds its topic's dirty ratio. It infers the dirty part
 // from the keys: that part starts at the first segment that repeats a key of an earlier segment.
 func (s *storageScan) scanCompaction(node string, p history.Partition, segments []namedFile) {
-	policy, ok := s.Plan.Cleans(p.Topic)
+	policy, ok := s.configured(p.Topic).Cleans(p.Topic)
 	if !ok || s.unstable[p] {
 		return
 	}
 	s.scanEmptyBatches(node, p, segments)
 	// Retention deletes clean segments, which raises the dirty ratio of the rest.
-	if _, shrinks := s.Plan.Retains(p.Topic); shrinks || s.Plan.TrimsLocally(p.Topic) {
+	if _, shrinks := s.configured(p.Topic).Retains(p.Topic); shrinks || s.Plan.TrimsLocally(p.Topic) {
 		return
 	}
 	owner := map[string]string{} // for each key, the segment that has it

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"odradek/chaos"
 	"odradek/chaos/workload"
 	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
@@ -53,6 +54,15 @@ type storageScan struct {
 
 func (c *Cluster) newScan(now clock.Time, horizon time.Duration, table *history.Table) *storageScan {
 	return &storageScan{Cluster: c, now: now, horizon: horizon, table: table, unstable: map[history.Partition]bool{}}
+}
+
+// configured returns the plan with the settings that a topic has now, which decide about its cleanup and
+// uploads. Requests can be delayed or rejected, so only the brokers' reports show which came last.
+func (s *storageScan) configured(topic string) *chaos.Plan {
+	if report, known := s.View.settings[topic]; known {
+		return s.Plan.WithSettings(topic, report.Settings)
+	}
+	return s.Plan
 }
 
 func (s *storageScan) add(item oracle.Item, format string, args ...any) {

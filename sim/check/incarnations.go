@@ -52,6 +52,9 @@ func (v *View) outdated(line guest.Line) bool {
 // TopicID returns the latest reported ID of a topic.
 func (v *View) TopicID(topic string) string { return v.ids[topic] }
 
+// WasDeleted reports whether the topic with an ID has ever been deleted.
+func (v *View) WasDeleted(id string) bool { return v.deletedAt[id] > 0 }
+
 // isDeleted reports whether a partition's topic was deleted, and has not returned under that name.
 func (v *View) isDeleted(p history.Partition) bool {
 	newest := v.partitions[p]

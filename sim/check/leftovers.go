@@ -91,7 +91,7 @@ func partitionOf(name string) (p history.Partition, deleting, ok bool) {
 // checked only on the leader. A follower may have different segment boundaries, and keeps the segment
 // that contains the log start offset.
 func (s *storageScan) scanRetention(node string, p history.Partition, segments []namedFile, leads bool) {
-	limits, ok := s.Plan.Retains(p.Topic)
+	limits, ok := s.configured(p.Topic).Retains(p.Topic)
 	if !ok {
 		return
 	}

@@ -17,7 +17,7 @@ import (
 func (s *storageScan) scanTiers() {
 	for _, p := range s.View.order {
 		line := s.View.partitions[p].line
-		if !s.Plan.Uploads(p.Topic) || line.Leader < 1 || s.unstable[p] {
+		if !s.configured(p.Topic).Uploads(p.Topic) || line.Leader < 1 || s.unstable[p] || s.View.isDeleted(p) {
 			continue
 		}
 		t := s.tierOf(p)
@@ -40,10 +40,6 @@ const uploadDelayMax = 6 * time.Second
 // scanUploads finds records that are not tiered, and needed objects that a fault has lost. A damaged
 // object may remain, because the broker need not have read it.
 func (s *storageScan) scanUploads(t *tieredPartition, leader []namedFile) {
-	if s.wasDisabledLate(t) {
-		s.View.Ledger.Excuse("not-uploaded", oracle.DisabledLate, t.Partition.String())
-		return
-	}
 	state := t.current()
 	for _, name := range t.needs() {
 		if o := s.tiers.objects[t.location.Prefix()+name]; o != nil && o.lost {
@@ -64,25 +60,9 @@ func (s *storageScan) scanUploads(t *tieredPartition, leader []namedFile) {
 	}
 }
 
-// wasDisabledLate reports whether a tier is disabled, and was disabled more often than the plan requests.
-func (s *storageScan) wasDisabledLate(t *tieredPartition) bool {
-	requested, disabled := 0, 0
-	for _, change := range s.Plan.Side.TopicChanges {
-		if change.Topic == t.Topic && change.Config["remote.storage.enable"] == "false" {
-			requested++
-		}
-	}
-	for i, state := range t.states[1:] {
-		if t.states[i].Active && !state.Active {
-			disabled++
-		}
-	}
-	return requested > 0 && disabled > requested && !t.current().Active
-}
-
 // scanTierRetention finds a tiered segment that retention covers.
 func (s *storageScan) scanTierRetention(t *tieredPartition) {
-	limits, ok := s.Plan.Retains(t.Topic)
+	limits, ok := s.configured(t.Topic).Retains(t.Topic)
 	first := t.manifest.SegmentAt(t.current().Start)
 	if !ok || first == len(t.manifest.Segments) {
 		return
@@ -98,7 +78,7 @@ func (s *storageScan) scanTierRetention(t *tieredPartition) {
 // follower must delete a segment only once its leader has deleted the same offsets.
 func (s *storageScan) scanLocalRetention(t *tieredPartition, n *host.Node, leads bool, leader []namedFile) {
 	segments := s.localSegments(n, t.Partition)
-	limits, ok := s.Plan.RetainsLocally(t.Topic)
+	limits, ok := s.configured(t.Topic).RetainsLocally(t.Topic)
 	if !ok || len(segments) < 2 || len(leader) == 0 || len(segments[1].content) == 0 {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
 	"strings"
@@ -194,20 +195,17 @@ func TestRetentionIgnoresRecordsThatTheTierHasCompacted(t *testing.T) {
 	}
 }
 
-func TestTierThatALateRequestDisablesNeedsNoUploads(t *testing.T) {
-	for disabled, want := range map[int]int{1: 1, 2: 0} {
-		c := newTieredCluster(t)
-		c.Plan.Side.TopicChanges = []chaos.TopicChange{{Topic: "t0", Config: map[string]string{"remote.storage.enable": "false"}}}
-		for range disabled {
-			c.commit(epochBatch(0, 0, "ab"))
-			c.state = guest.Tier{Version: c.state.Version + 1}
-			c.advance(0)
-		}
-		c.reportPending(time.Minute, nil, func(s *storageScan) { s.scanUploads(c.tierOf(t0), []namedFile{{content: recentBatch(0, "ab")}}) })
-		if len(*c.found) != want {
-			t.Errorf("disabled %d times: got the violations %v, want %d", disabled, *c.found, want)
-		}
+func TestLatestSettingsDecideWhetherATopicUploads(t *testing.T) {
+	c := newTieredCluster(t)
+	c.Plan.Side.TopicChanges = []chaos.TopicChange{{Topic: "t0", Config: map[string]string{"retention.ms": "-1"}}}
+	for _, entry := range []int{2, 1} {
+		c.View.Take("node-1", 0, fmt.Appendf(nil, `{"event":"settings","leader":-1,"topic":"t0","entry":%d,"settings":{"remote.storage.enable":"%t"}}`, entry, entry == 1))
 	}
+	c.reportPending(time.Minute, nil, func(s *storageScan) {
+		if !s.Plan.Uploads("t0") || s.configured("t0").Uploads("t0") {
+			t.Error("the plan's settings, or those of an older report, count as the topic's")
+		}
+	})
 }
 
 // tableOf returns a history of successful operations, each given as its invocation and completion.

@@ -38,6 +38,7 @@ type View struct {
 	reporters  []string                 // the nodes that have reported a partition, in the order of their first report
 	vanished   []vanishedLog
 	reads      map[string]readBalance
+	settings   map[string]guest.Line // the newest report of each topic's settings
 	controller int
 	incarnations
 	eligible
@@ -96,6 +97,7 @@ func NewView(nodes int, report Reporter) *View {
 		restarted:  map[string]clock.Time{},
 		skipped:    map[nodeKey]int32{},
 		reads:      map[string]readBalance{},
+		settings:   map[string]guest.Line{},
 		Buggified:  map[string]int{}, Reached: map[string]int{}, Changed: map[string]bool{},
 	}
 }
@@ -158,6 +160,10 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 		v.Changed[line.Point] = true
 	case guest.EventDeleted:
 		v.deletedAt[line.TopicID], v.deletedAt[line.Topic+line.TopicID] = at, at
+	case guest.EventSettings:
+		if line.Entry > v.settings[line.Topic].Entry {
+			v.settings[line.Topic] = line
+		}
 	case guest.EventOrphan:
 		if v.rollingBack {
 			break // a quorum recovery unregisters the lost voters

@@ -130,6 +130,8 @@ const (
 	EventOrphan = "orphan"
 	// EventDeleted means that the topic with the given TopicID was deleted.
 	EventDeleted = "deleted"
+	// EventSettings is a topic's Settings in the metadata with the version Entry, reported at each change.
+	EventSettings = "settings"
 	// EventMetadata is a digest of all metadata, in Point, at the version in Entry.
 	EventMetadata = "metadata"
 	// EventDamage is a problem, described in Point, in the data directories of a broker that has
@@ -169,8 +171,9 @@ type Line struct {
 	Removing []int32 `json:"removing,omitempty"`
 	Entry    uint64  `json:"entry,omitempty"`
 	// TellsMoves is set if the broker reports Adding and Removing, which older builds do not.
-	TellsMoves bool  `json:"tells_moves,omitempty"`
-	Tier       *Tier `json:"tier,omitempty"`
+	TellsMoves bool              `json:"tells_moves,omitempty"`
+	Tier       *Tier             `json:"tier,omitempty"`
+	Settings   map[string]string `json:"settings,omitempty"`
 }
 
 // Tier is the committed state of a partition's records in the object store (metadata.Tier).

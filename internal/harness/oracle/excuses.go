@@ -29,7 +29,6 @@ const (
 	DeletedTransaction Excuse = "deleted-transaction"
 	LastCopyKept       Excuse = "last-copy-kept"
 	UnverifiableCopy   Excuse = "unverifiable-copy"
-	DisabledLate       Excuse = "disabled-late"
 	EligibleAgain      Excuse = "eligible-again"
 	StaticRejoin       Excuse = "static-rejoin"
 	UncopiedTail       Excuse = "uncopied-tail"
@@ -61,7 +60,6 @@ func Excuses() map[Excuse]string {
 		DeletedTransaction: "An open transaction starts before another replica's log. That replica may not know it, and so has a higher last stable offset.",
 		LastCopyKept:       "The partition's objects may be the last copy of records that an unclean election discarded.",
 		UnverifiableCopy:   "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
-		DisabledLate:       "A request that disables tiering timed out, and took effect after its retry and the request that enables it again.",
 		EligibleAgain:      "The restarted node lost its eligibility as required, and regained it through the ISR before it reported that it was ready.",
 		UncopiedTail:       "The partition's leader keeps its session, and has acknowledged a record with acks=1 that its fault keeps from being replicated. As in Kafka, it is not replaced.",
 		StaticRejoin:       "A classic group's static members rejoined without a rebalance after an unclean election of the offsets topic. A partition that was added before then stays unassigned until the next rebalance.",

@@ -50,6 +50,9 @@ func RareStates(w io.Writer, t *sim.Tally) {
 	if aged := aging.Names(); slices.ContainsFunc(aged, func(name string) bool { return t.Reached[name] > 0 }) {
 		writeReached(w, t, "Aged limits", "timers, limits and counters that only an old cluster reaches", aged)
 	}
+	if unused := t.Unused(); len(unused) > 0 {
+		Item(w, "Not used", "No seed had these faults, operations and clients:", strings.Join(unused, ", ")+".")
+	}
 	if missed := t.Missed(); len(missed) > 0 {
 		Item(w, "FAILED", "A campaign of this size must reach these rare states:", strings.Join(missed, ", ")+".")
 	}

@@ -8,7 +8,8 @@
 // pending indefinitely: requests (timeouts.go), retriable errors (errors.go) and revocations
 // (revocations.go). In addition, a leader must not claim that it has lost its leadership
 // (needless.go), and in plans with only valid requests, each response must match its request
-// (validity.go). State must expire neither early nor late (expiry.go).
+// (validity.go, errorcodes.go). State must expire neither early nor late (expiry.go), and a fault
+// must not stop the partitions that it does not affect (unaffected.go).
 //
 // Two responses are compared only if the second request was sent after the first response. A
 // response counts even if it is lost in transit, because its content was true when it was sent.
@@ -178,6 +179,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 	case *kmsg.ProduceResponse:
 		a.onProduceResponse(e, resp)
 		a.needless.onProduceResponse(e, resp)
+		a.checkUnaffected(e, resp)
 	case *kmsg.FetchResponse:
 		a.offsets.onFetchResponse(e, resp)
 		a.tieredReads.onFetchResponse(e, resp)

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/linearizability/history"
 	"odradek/sim/requests"
 )
 
@@ -21,7 +23,8 @@ const offsetsTopic = "__consumer_offsets"
 // (KIP-447).
 //
 // The offsets of a deleted topic are absent, and deleting the group does not affect them. They return
-// if the topic is restored.
+// if the topic is restored. If it replaces another one, the coordinator may commit the log start offset
+// for a group that has none.
 //
 // A former coordinator may not know that it has been replaced, and may return stale offsets. Its
 // responses are not checked.
@@ -255,6 +258,9 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 	switch {
 	case len(possible) == 0 && (last == nil || offset == deletedOffset && c.mayLack(e, at.partitionID)):
 		return
+	case len(possible) == 0 && last.offset == deletedOffset && c.isStartOfRestored(at.partitionID, offset):
+		c.of[at] = append(c.of[at], &commit{offset: offset, sent: e.Sent, done: e.Answered})
+		return
 	case len(possible) == 0 && offset == deletedOffset && c.Plan.Cluster.OffsetsRetention() > 0:
 		c.expiry.offsetVanished(e, at, last)
 		c.of[at] = append(c.of[at], &commit{offset: deletedOffset, sent: e.Sent, done: e.Answered}) // It must not return.
@@ -273,4 +279,9 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 	if !slices.ContainsFunc(possible, func(one *commit) bool { return one.done > 0 }) {
 		possible[0].done = e.Answered
 	}
+}
+
+// isStartOfRestored reports whether an offset skips no record of a partition whose topic was restored.
+func (c *commits) isStartOfRestored(p partitionID, offset int64) bool {
+	return c.View.WasDeleted(uuid.UUID(p.topic).String()) && offset <= c.LogStart(history.Partition{Topic: c.names[p.topic], Index: p.index})
 }

@@ -242,7 +242,7 @@ func (o *offsets) onListOffsetsResponse(e *requests.Exchange, resp *kmsg.ListOff
 // has not appeared in any response yet.
 func (o *offsets) recreated(topic string) bool {
 	return slices.ContainsFunc(o.Plan.Side.Renewers, func(r chaos.Renewer) bool { return r.Topic.Name == topic }) ||
-		len(o.Plan.Activity.StepsOn(chaos.ActRecreate, topic)) > 0
+		o.Plan.Activity.Renewals(topic) > 0
 }
 
 // checkLatest compares a latest offset with all offsets returned in the same or an earlier epoch.

@@ -40,15 +40,6 @@ var rejections = map[*kerr.Error]string{
 	kerr.InvalidSessionTimeout:     "group.max.session.timeout.ms group.min.session.timeout.ms",
 }
 
-// unexpected lists errors that a client can recover from in other APIs, but that Kafka's Java client
-// treats as fatal in these.
-var unexpected = map[kmsg.Key][]error{
-	kmsg.TxnOffsetCommit: {kerr.StaleMemberEpoch, kerr.FencedMemberEpoch, kerr.RebalanceInProgress},
-	kmsg.ShareFetch:      {kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator},
-	kmsg.SyncGroup:       {kerr.CoordinatorLoadInProgress},
-	kmsg.Heartbeat:       {kerr.CoordinatorLoadInProgress},
-}
-
 // partitionAPIs have one result for each partition of the request.
 var partitionAPIs = []kmsg.Key{
 	kmsg.Produce, kmsg.ListOffsets, kmsg.OffsetCommit, kmsg.TxnOffsetCommit, kmsg.OffsetDelete, kmsg.DeleteRecords,
@@ -143,6 +134,11 @@ func (v *validity) mayReject(e *requests.Exchange, req kmsg.Request, code int16)
 	case *kmsg.TxnOffsetCommitRequest:
 		// From version 6, producers abort the transaction after this error (KIP-1319).
 		return req.Version >= 6 && code == kerr.StaleMemberEpoch.Code
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		// As in Kafka, a member must not own a task of a partition that a newer topic of that name lacks.
+		return code == kerr.InvalidRequest.Code && slices.ContainsFunc(req.ActiveTasks, func(tasks kmsg.TaskIDs) bool {
+			return slices.ContainsFunc(tasks.Partitions, func(index int32) bool { return v.Plan.Activity.MayRemove(tasks.SubtopologyID, int(index)) })
+		})
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		// franz-go omits the instance ID when a static member leaves, which Kafka rejects too.
 		const epochLeaveStatic = -2
@@ -163,7 +159,7 @@ func (v *validity) forbiddenCode(api kmsg.Key, message reflect.Value) int16 {
 	for _, i := range v.relevantFields(message.Type()) {
 		field := message.Field(i)
 		if field.Kind() == reflect.Int16 {
-			if code := int16(field.Int()); code != 0 && (v.forbidden[code] || slices.Contains(unexpected[api], kerr.ErrorForCode(code))) {
+			if code := int16(field.Int()); code != 0 && (v.forbidden[code] || isUnexpected(api, code)) {
 				return code
 			}
 			continue
