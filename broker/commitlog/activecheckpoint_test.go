@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -196,7 +197,7 @@ func TestCheckpointerBoundsTails(t *testing.T) {
 		for i, step := range []struct {
 			rounds int
 			want   []int64 // the recovery points
-		}{{6, []int64{12}}, {5, []int64{12, -1}}, {4, []int64{12, -1, -1}}, {2, []int64{12, 10, -1, -1}}} {
+		}{{6, []int64{12}}, {5, []int64{12, -1}}, {4, []int64{12, -1, -1}}, {2, []int64{12, 10, 8, -1}}} {
 			l, err := Open(newDisk(), testDir, DefaultConfig(), Options{Checkpointer: c})
 			must(t, err)
 			logs = append(logs, l)
@@ -248,4 +249,41 @@ func TestAppendDuringTheFirstCheckpointAfterARestart(t *testing.T) {
 	if l.audit.checkSynced(l.active(), durable+1) == nil {
 		t.Error("appended bytes count as durable without an fsync")
 	}
+}
+
+// One after the other, checkpoints of many logs would fall behind the writes.
+func TestCheckpointsOfARoundRunConcurrently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewCheckpointer()
+		c.limits = checkpointLimits{tailMin: 1_000, tailMax: 1 << 20, totalMax: 1 << 20}
+		var logs []*Log
+		var syncing atomic.Int64
+		release := make(chan struct{})
+		for range 4 * checkpointsPerRoundMax {
+			disk := newDisk()
+			l, err := Open(disk, testDir, DefaultConfig(), Options{Checkpointer: c})
+			must(t, err)
+			disk.SetHook(func(op memenv.Op) error {
+				if op.Kind == memenv.OpSync {
+					syncing.Add(1)
+					<-release
+				}
+				return nil
+			})
+			logs = append(logs, l)
+		}
+		for _, l := range logs {
+			_, err := l.AppendLeader(batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 12_000)}) }), 0)
+			must(t, err)
+		}
+		synctest.Wait()
+		if got := syncing.Load(); got != checkpointsPerRoundMax {
+			t.Errorf("%d logs are being synced, want %d", got, checkpointsPerRoundMax)
+		}
+		close(release)
+		for _, l := range logs {
+			must(t, l.Close())
+		}
+		time.Sleep(checkpointPause)
+	})
 }

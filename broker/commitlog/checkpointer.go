@@ -1,6 +1,9 @@
 package commitlog
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,13 +18,16 @@ type checkpointLimits struct {
 	totalMax int64 // of all tails; bounds what a recovery reads
 }
 
-// checkpointPause is the time between two checkpoints. Each takes nine fsyncs or more, so this bounds
-// their cost with any number of partitions. If writes outpace them, the tails exceed their limits.
-const checkpointPause = 50 * time.Millisecond
+// Checkpoints are made in rounds. Those of one round run concurrently, so that the file system commits
+// their fsyncs together; each has eight or more. If writes outpace the rounds, the tails exceed their limits.
+const (
+	checkpointsPerRoundMax = 32
+	checkpointPause        = 50 * time.Millisecond // between two rounds
+)
 
 // Checkpointer moves the recovery points of the logs on one disk into their active segments, which
-// bounds the time for a recovery and the memory for indexes. It works in the background on one log at
-// a time, and prefers the longest tail. It needs no shutdown: closed logs leave it.
+// bounds the time for a recovery and the memory for indexes. It works in the background, and prefers
+// the longest tails. It needs no shutdown: closed logs leave it.
 type Checkpointer struct {
 	limits checkpointLimits
 
@@ -74,33 +80,41 @@ func (c *Checkpointer) isDue(tail int64) bool {
 }
 
 func (c *Checkpointer) run() {
-	l := c.takeDue()
-	if l == nil {
+	due := c.takeDue()
+	if len(due) == 0 {
 		return
 	}
 	aging.UncheckpointedBytesMax.Reached()
-	if err := l.checkpointActive(); err != nil {
-		l.logger.Warn("writing a checkpoint of the active segment failed", "dir", l.dir, "error", err)
+	var round sync.WaitGroup
+	for _, l := range due {
+		round.Go(func() {
+			if err := l.checkpointActive(); err != nil {
+				l.logger.Warn("writing a checkpoint of the active segment failed", "dir", l.dir, "error", err)
+			}
+		})
 	}
+	round.Wait()
 	time.AfterFunc(checkpointPause, c.run)
 }
 
-// takeDue removes and returns the next log that needs a checkpoint, or nil. If that checkpoint fails,
-// the log returns only once it has grown.
-func (c *Checkpointer) takeDue() (longest *Log) {
+// takeDue removes and returns the logs of the next round. Once the total exceeds its limit, the round
+// tries to halve it, so that it has enough logs to share fsyncs. If a checkpoint fails, its log returns
+// only once it has grown.
+func (c *Checkpointer) takeDue() (due []*Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var most int64
-	for l, tail := range c.tails {
-		if tail > most || tail == most && l.dir < longest.dir {
-			longest, most = l, tail
+	target := c.limits.totalMax
+	if c.total > target {
+		target /= 2
+	}
+	longestFirst := func(a, b *Log) int { return cmp.Or(cmp.Compare(c.tails[b], c.tails[a]), cmp.Compare(a.dir, b.dir)) }
+	for _, l := range slices.SortedFunc(maps.Keys(c.tails), longestFirst) {
+		if len(due) == checkpointsPerRoundMax || c.tails[l] < c.limits.tailMax && c.total <= target {
+			break
 		}
+		due, c.total = append(due, l), c.total-c.tails[l]
+		delete(c.tails, l)
 	}
-	c.running = c.isDue(most)
-	if !c.running {
-		return nil
-	}
-	c.total -= most
-	delete(c.tails, longest)
-	return longest
+	c.running = len(due) > 0
+	return due
 }
