@@ -59,6 +59,8 @@ type FetchRequest struct {
 	NotifyHighWatermark bool
 	// AllowPrefetch lets a follower's fetch of old records return FetchResult.Prefetch instead.
 	AllowPrefetch bool
+
+	verified bool // a prefetch has just verified the records
 }
 
 // FetchResult is the result of a Fetch. Offsets are -1 if there is an error.
@@ -227,7 +229,7 @@ func (p *Partition) readLog(log *commitlog.Log, req *FetchRequest, end int64, re
 	if req.MaxBytes < record.HeaderSize && !req.AtLeastOne {
 		return result // no batch fits, and finding the first one may read the disk
 	}
-	if req.fromFollower() && req.Offset < result.HighWatermark && req.MaxBytes > 0 {
+	if req.fromFollower() && req.Offset < result.HighWatermark && req.MaxBytes > 0 && !req.verified {
 		// Old records may have decayed, and a follower can't tell a wrong offset from a gap.
 		if err := log.Verify(req.Offset, req.MaxBytes); err != nil {
 			return p.readFailed(log, err)
