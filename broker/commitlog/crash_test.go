@@ -478,3 +478,16 @@ func TestInterruptedOpenKeepsTheSnapshotOfTheRecoveryPoint(t *testing.T) {
 		}
 	}
 }
+
+// The lost segment has the marker of a transaction, which would otherwise stay open forever.
+func TestOpenForgetsTheProducersBeforeALostSegment(t *testing.T) {
+	l, disk := txnLog(t, "1d | 1c | .")
+	must(t, l.AdvanceStart(2))
+	earlier, _ := txnLog(t, "1d |")
+	must(t, l.syncer.writeRecoveryPoint(earlier.syncer.recovery))
+	must(t, l.removeSegmentFiles(1))
+	disk = disk.AfterKill()
+	if l = openLog(t, disk, l.configuration()); l.EndOffset() != 3 || l.LastStableOffset(3) != 3 {
+		t.Errorf("the log ends at %d, and is stable up to %d; want 3 for both", l.EndOffset(), l.LastStableOffset(3))
+	}
+}

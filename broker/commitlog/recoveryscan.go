@@ -30,8 +30,11 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 				}
 				return o.dropFrom(i)
 			}
-			// The deletion of the segments before the start offset was interrupted.
+			// The hole is before the start offset. It may have ended transactions of the segments before it.
 			if err := o.dropTo(i); err != nil {
+				return err
+			}
+			if err := o.producers.restoreHead(); err != nil {
 				return err
 			}
 			sizes, i = sizes[i:], 0
