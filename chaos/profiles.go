@@ -6,7 +6,7 @@ import (
 )
 
 // A Profile makes a client use the API versions, pipelining and retries of a widely used library.
-// The empty profile is franz-go with the newest versions. docs/simulator.md has the details.
+// The empty profile is franz-go with the newest versions. docs/workloads.md has the details.
 type Profile string
 
 // The profiles.

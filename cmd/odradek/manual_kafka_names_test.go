@@ -30,6 +30,8 @@ Two configurations of the JMX exporter are common, and they give some of Kafka's
 | §odradek-kafka-names-total§ | Strimzi's, and the JMX exporter's examples | §kafka_server_brokertopicmetrics_bytesin_total§ |
 | §odradek-kafka-names-persec§ | Confluent's | §kafka_server_brokertopicmetrics_bytesinpersec§ |
 
+To tell whether the rules serve a dashboard, look at its query for incoming bytes. If that has one of the last two names in the table, most of its broker panels work. Any other spelling, such as one with capital letters or a suffix like §_count§ or §_oneminuterate§, comes from another configuration of the exporter, and most panels stay empty. Rename the metrics in such a dashboard.
+
 ### Differences from Kafka's values
 - Names that end in §persec§ are counters, as in Confluent's configuration. An alert that compares one with 0, without §rate§, keeps firing until the node restarts. Remove that spelling from such an alert, or delete the §persec§ group if no dashboard uses it.
 - §kafka_cluster_partition_underreplicated§, §_underminisr§ and §_atminisr§ have one series for each node, without §topic§ and §partition§. Their sums are the same as Kafka's.
