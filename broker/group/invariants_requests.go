@@ -166,7 +166,7 @@ func (m *Machine) expectDeleted(id string, code int16) func() error {
 	if g == nil || !m.audits(id) {
 		return nil
 	}
-	members, idle := g.memberIDs(), g.isHeartbeatGroup() || g.state == Empty
+	members, idle := g.memberIDs(), (g.isHeartbeatGroup() || g.state == Empty) && m.checkRestored(id) == nil
 	return m.postcondition(func() {
 		left := m.groups[id]
 		if (code == 0) != (len(members) == 0 && idle) || code == 0 && left != nil && (len(left.offsets) > 0 || left.persisted || left.isHeartbeatGroup()) {

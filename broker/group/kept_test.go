@@ -62,7 +62,9 @@ func TestDeletionsWaitForTheOffsetsOfARestoredTopic(t *testing.T) {
 	m := loaded(&Config{Image: func() *metadata.Image { return img }}, nil)
 	testutil.Must(t, m.Replay(offsetRecord("g", "other", 0, offset{offset: 1, expiresMs: -1})))
 	testutil.Must(t, m.Replay(keptRecord(offsetRecord("g", metadata.FormatID(topic.ID), 0, offset{offset: 3, expiresMs: -1}))))
-	group := m.Delete(noCaller{}, "g").Replies[0].Response.(kmsg.DeleteGroupsResponseGroup)
+	deletion := m.Delete(noCaller{}, "g")
+	testutil.Must(t, deletion.Postcondition())
+	group := deletion.Replies[0].Response.(kmsg.DeleteGroupsResponseGroup)
 	offsets := m.DeleteOffsets(noCaller{}, &kmsg.OffsetDeleteRequest{Group: "g"}, time.Now()).Replies[0].Response.(*kmsg.OffsetDeleteResponse)
 	if want := kerr.CoordinatorLoadInProgress.Code; group.ErrorCode != want || offsets.ErrorCode != want {
 		t.Errorf("DeleteGroups returned the error %d and OffsetDelete %d, want COORDINATOR_LOAD_IN_PROGRESS", group.ErrorCode, offsets.ErrorCode)
