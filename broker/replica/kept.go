@@ -37,6 +37,8 @@ type keptLogs struct {
 	watching bool
 	// hosted holds the partitions of deleted topics for which this process has had a replica or a log.
 	hosted map[partitionKey]bool
+	// atStart holds the number of partitions of each existing or kept topic in the first image. It does not change.
+	atStart map[metadata.UUID]int32
 }
 
 // take removes a log from the set. Only its taker may rename or erase it.
@@ -204,6 +206,7 @@ func (m *Manager) keepDir(key partitionKey, d *logDir, dir string) error {
 // keepFound runs before any log is opened. It keeps the logs whose topics were deleted, or restored
 // under another name, while the node was down.
 func (m *Manager) keepFound(img *metadata.Image) {
+	m.kept.atStart = kept.PartitionCounts(img)
 	if len(slices.Collect(kept.All(img)))+len(m.kept.snapshot()) == 0 {
 		return
 	}
@@ -238,11 +241,15 @@ func (m *Manager) keepFound(img *metadata.Image) {
 }
 
 // mayHaveErased reports whether a missing log of a restored partition may have been erased. That requires a
-// process that had the log, and knew of the deletion. If none had it, the node was away or stopped before it
-// could create the log. If none knew, and the machine lost power, the log was empty and had not been synced.
+// process that had the log, and knew of the deletion. If none had it, the node learned of the partition
+// only with its deletion, or stopped before it could create the log. If none knew, and the machine lost
+// power, the log was empty and had not been synced.
 func (l *location) mayHaveErased() bool {
 	cfg := &l.manager.cfg
-	if cfg.KnownPartitions == nil || l.manager.kept.hasHosted(l.key()) || !l.manager.hasAllDirs() {
+	if hosted := l.manager.kept.hasHosted(l.key()); hosted || l.index >= l.manager.kept.atStart[l.topicID] {
+		return hosted
+	}
+	if cfg.KnownPartitions == nil || !l.manager.hasAllDirs() {
 		return true
 	}
 	return l.index < cfg.KnownPartitions[l.topicID] && (cfg.Intact || cfg.KnownDeletions[l.topicID])

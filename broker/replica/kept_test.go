@@ -65,6 +65,7 @@ func TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen(t *testing.T) {
 		testCluster(t, 1, func(c *cluster) {
 			cfg := &c.nodes[1].manager.cfg
 			cfg.KnownPartitions, cfg.KnownDeletions, cfg.Intact = map[metadata.UUID]int32{topicID: test.created}, map[metadata.UUID]bool{topicID: test.knewDeletion}, test.intact
+			c.nodes[1].manager.kept.atStart = map[metadata.UUID]int32{topicID: 1}
 			c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
 			c.create(topicID, 1)
 			if got := c.nodes[1].manager.hosted(topicID, 0).restored; got != test.want {
@@ -72,6 +73,17 @@ func TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node can learn of a partition's creation and deletion in one image.
+func TestLogThatIsNewerThanTheProcessDoesNotCountAsErased(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
+		c.create(topicID, 1)
+		if c.nodes[1].manager.hosted(topicID, 0).restored {
+			t.Error("the log counts as erased")
+		}
+	})
 }
 
 func TestNewLogOfARestoredTopicSurvivesAPowerLoss(t *testing.T) {
@@ -92,9 +104,9 @@ func TestRestoredReplicaWaitsForAFailedDirectory(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
 		dirs := slices.Clone(threeDirs)
 		dirs[1].Err = errIO
-		c.withDirs(dirs...)
 		topic := &metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}, Leader: metadata.NoLeader, LastKnownLeader: 1}}}
 		c.keep(topic)
+		c.withDirs(dirs...)
 		c.change(func(img *metadata.Image) {
 			img.Topics, img.TopicsByID = map[string]*metadata.Topic{"t": topic}, map[metadata.UUID]*metadata.Topic{topicID: topic}
 		})

@@ -919,4 +919,11 @@ var found = []Bug{
 		Cause: "it adopted the former addresses of a recovered quorum, which no longer knew those voters",
 		Fixed: "controller: keep former addresses that the controller doesn't know",
 	},
+	{
+		Name:  "new-log-counts-as-erased",
+		Seen:  "a restored partition has no leader",
+		Cause: "a node that had started without metadata learned of the partition's creation and deletion at once",
+		Fixed: "replica: don't count a log newer than the process as erased",
+		test:  "broker/replica.TestLogThatIsNewerThanTheProcessDoesNotCountAsErased",
+	},
 }

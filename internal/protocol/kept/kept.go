@@ -79,6 +79,18 @@ func All(img *metadata.Image) iter.Seq[Topic] {
 	}
 }
 
+// PartitionCounts returns the number of partitions of each topic that exists or is kept.
+func PartitionCounts(img *metadata.Image) map[metadata.UUID]int32 {
+	counts := map[metadata.UUID]int32{}
+	for topic := range All(img) {
+		counts[topic.ID] = topic.Partitions()
+	}
+	for topic := range img.AllTopics() {
+		counts[topic.ID] = int32(len(topic.Partitions))
+	}
+	return counts
+}
+
 // Changed returns the IDs of the topics whose deletions a delta adds, changes or removes.
 func Changed(delta *metadata.Delta) (ids []metadata.UUID) {
 	for _, resource := range delta.Configs {
