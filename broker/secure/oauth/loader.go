@@ -116,9 +116,23 @@ func (l *loader) await(suffice func(keySet) bool) error {
 		case pause > 0 && !refreshing:
 			time.Sleep(pause)
 		default:
-			_, _ = l.refresh() // the next round reads the result
+			l.refreshUnlessNewer(completed)
 		}
 	}
+}
+
+// refreshUnlessNewer refreshes, unless more than the given number of refreshes have completed. Logins
+// that wake up together would otherwise send one request after another.
+func (l *loader) refreshUnlessNewer(completed int) {
+	_, _, _ = l.refreshes.Do("login", func() (any, error) { // finishRefresh stores the result
+		l.mu.Lock()
+		keys, isNewer := l.keys, l.completed > completed
+		l.mu.Unlock()
+		if isNewer {
+			return keys, nil
+		}
+		return l.refresh()
+	})
 }
 
 // refresh reloads the keys. Concurrent callers share one request. After an error, the old keys
