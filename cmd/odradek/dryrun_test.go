@@ -175,7 +175,12 @@ func readOnlyRegistry(t *testing.T, level string) string {
 		if r.Method != http.MethodGet {
 			t.Errorf("a dry run sent %s %s", r.Method, r.URL)
 		}
-		_, _ = io.WriteString(w, map[string]string{"/subjects": "[]", "/config": `{"compatibilityLevel":"` + level + `"}`}[r.URL.Path])
+		body, found := map[string]string{"/subjects": "[]", "/config": `{"compatibilityLevel":"` + level + `"}`}[r.URL.Path]
+		if !found {
+			w.WriteHeader(http.StatusNotFound)
+			body = `{"error_code":404,"message":"HTTP 404 Not Found"}`
+		}
+		_, _ = io.WriteString(w, body)
 	}))
 	t.Cleanup(server.Close)
 	return writeTemp(t, "schema.registry.url="+server.URL)
