@@ -108,7 +108,7 @@ func (a *Activity) restores() bool { return a.Has(ActUndo) || a.Has(ActReplace) 
 
 // Renewals returns how often steps create a new topic with a name. a may be nil.
 func (a *Activity) Renewals(topic string) int {
-	return len(a.StepsOn(ActRecreate, topic)) + len(a.StepsOn(ActReplace, topic))
+	return len(a.stepsOn(ActRecreate, topic)) + len(a.stepsOn(ActReplace, topic))
 }
 
 // MayRemove reports whether a partition may exist in one incarnation of a topic, and not in the next. a may be nil.
@@ -116,8 +116,8 @@ func (a *Activity) MayRemove(topic string, partition int) bool {
 	return a.Renewals(topic) > 0 && partition >= a.topic(topic).Partitions
 }
 
-// StepsOn returns an operator's steps with an action on a topic. a may be nil.
-func (a *Activity) StepsOn(do Action, topic string) (steps []ActivityStep) {
+// stepsOn returns an operator's steps with an action on a topic. a may be nil.
+func (a *Activity) stepsOn(do Action, topic string) (steps []ActivityStep) {
 	if a == nil {
 		return nil
 	}

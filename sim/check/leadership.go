@@ -19,13 +19,14 @@ type Offices struct {
 	from    clock.Time // the cluster has formed by this time
 	until   clock.Time // from this time on, leaders are replaced on purpose
 	report  Reporter
-	steps   *chaos.Activity
+	steps   []chaos.ActivityStep
 	terms   int32 // the latest term of the quorum
 	leaders map[history.Partition]guest.Line
-	deleted map[string]bool // topic IDs
-	refused map[int]bool    // nodes that have refused connections
-	closed  map[int]period  // each node's latest uninterrupted time without new connections
-	over    bool            // the check no longer applies
+	elected map[history.Partition]bool // an operator has asked for the preferred leader
+	deleted map[string]bool            // topic IDs
+	refused map[int]bool               // nodes that have refused connections
+	closed  map[int]period             // each node's latest uninterrupted time without new connections
+	over    bool                       // the check no longer applies
 }
 
 type period struct{ from, to chaos.Duration }
@@ -35,7 +36,14 @@ const unreachableTime = chaos.Duration(3 * time.Second)
 
 // NewOffices returns the check for a plan.
 func NewOffices(plan *chaos.Plan, report Reporter) *Offices {
-	return &Offices{from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, steps: plan.Activity, leaders: map[history.Partition]guest.Line{}, refused: map[int]bool{}, closed: map[int]period{}, deleted: map[string]bool{}, over: !plan.Gentle()}
+	o := &Offices{
+		from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, over: !plan.Gentle(),
+		leaders: map[history.Partition]guest.Line{}, elected: map[history.Partition]bool{}, refused: map[int]bool{}, closed: map[int]period{}, deleted: map[string]bool{},
+	}
+	if plan.Activity != nil {
+		o.steps = plan.Activity.Steps
+	}
+	return o
 }
 
 // Began records the start of a fault. It turns the check off in three cases in which a leader change
@@ -84,17 +92,21 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		}
 		restored := o.deleted[line.TopicID] && min(line.Leader, before.Leader) < 0                                 // it returns without a leader
 		moved := slices.Contains(before.Replicas, before.Leader) && !slices.Contains(line.Replicas, before.Leader) // by the balancer
-		if known && line.Leader != before.Leader && !restored && !moved && !o.elected(at, line) && at > o.from {
+		o.elected[p] = o.elected[p] || o.requestsElection(at, before)
+		elected := o.elected[p] && slices.Index(line.Replicas, line.Leader) == 0
+		if known && line.Leader != before.Leader && !restored && !moved && !elected && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
 		o.leaders[key] = line
 	}
 }
 
-// elected reports whether a partition's leader is the preferred one, and an operator has asked for that.
-func (o *Offices) elected(at clock.Time, line guest.Line) bool {
-	return slices.Index(line.Replicas, line.Leader) == 0 && slices.ContainsFunc(o.steps.StepsOn(chaos.ActElect, line.Topic), func(s chaos.ActivityStep) bool {
-		return s.Partition == int(line.Partition) && clock.Time(s.At) <= at
+// requestsElection reports whether a step has asked for a partition's preferred leader. A drain does so for
+// the partitions that it moves.
+func (o *Offices) requestsElection(at clock.Time, line guest.Line) bool {
+	return slices.ContainsFunc(o.steps, func(s chaos.ActivityStep) bool {
+		return clock.Time(s.At) <= at && (s.Do == chaos.ActElect && s.Topics[0] == line.Topic && s.Partition == int(line.Partition) ||
+			s.Do == chaos.ActDrain && slices.Contains(line.Replicas, int32(s.Nodes[0])))
 	})
 }
 

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"testing"
 
 	"odradek/chaos"
@@ -78,13 +79,15 @@ func TestOperatorMayElectThePreferredLeader(t *testing.T) {
 		leader int32
 		found  int
 	}{
-		"the preferred leader": {chaos.ActivityStep{At: 20}, 1, 0},
-		"another leader":       {chaos.ActivityStep{At: 20}, 2, 1},
-		"before the step":      {chaos.ActivityStep{At: 21}, 1, 1},
-		"another partition":    {chaos.ActivityStep{At: 20, Partition: 1}, 1, 1},
+		"the preferred leader":    {chaos.ActivityStep{At: 20}, 1, 0},
+		"another leader":          {chaos.ActivityStep{At: 20}, 2, 1},
+		"before the step":         {chaos.ActivityStep{At: 21}, 1, 1},
+		"another partition":       {chaos.ActivityStep{At: 20, Partition: 1}, 1, 1},
+		"a drain of a replica":    {chaos.ActivityStep{At: 20, Do: chaos.ActDrain, Nodes: []int{2}}, 1, 0},
+		"a drain of another node": {chaos.ActivityStep{At: 20, Do: chaos.ActDrain, Nodes: []int{4}}, 1, 1},
 	} {
 		var found reported
-		test.step.Do, test.step.Topics = chaos.ActElect, []string{"t"}
+		test.step.Do, test.step.Topics = cmp.Or(test.step.Do, chaos.ActElect), []string{"t"}
 		o := NewOffices(&chaos.Plan{Phases: chaos.Phases{Calm: 10, Heal: 20}, Activity: &chaos.Activity{Steps: []chaos.ActivityStep{test.step}}}, &found)
 		for epoch, leader := range []int32{3, test.leader} {
 			o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", PartitionEpoch: int32(epoch), Leader: leader, Replicas: []int32{1, 2, 3}})
