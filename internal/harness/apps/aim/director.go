@@ -113,6 +113,7 @@ type Director struct {
 // An attempt is the state of one aimed fault.
 type attempt struct {
 	chaos.AimedFault
+	planned   chaos.Moment  // see replaceMoment
 	since     time.Duration // progress counts from this time on
 	nextProbe time.Duration
 	working   time.Duration // when the service had made progress
@@ -253,7 +254,7 @@ func (d *Director) advance(now time.Duration) {
 		d.inputs.schedule(d.inputs.reserve, now, end)
 		return
 	}
-	a := &attempt{AimedFault: d.pending[0], since: max(now, d.plan.Phases.Calm.D())}
+	a := &attempt{AimedFault: d.pending[0], planned: d.pending[0].Moment, since: max(now, d.plan.Phases.Calm.D())}
 	if !onConnections(a.Kind) { // it must neither overlap the plan's kills, nor hide the service from other faults
 		a.since = max(now, d.faultsEnd())
 	}
@@ -353,13 +354,26 @@ func (d *Director) replaceMoment(now time.Duration) {
 	}
 }
 
+// addKillAfterOutput adds a second kill to one before a commit, if the service commits no offsets. Its
+// commit is then whatever it does after a send, such as marking the rows of an outbox. The first kill
+// loses the output, and the second falls between the output and that step.
+func (d *Director) addKillAfterOutput(s *service) {
+	a := d.current
+	if a.planned == chaos.BeforeCommit && a.Kind == chaos.AimedKill && (a.Moment == chaos.WhileProducing || !s.seen[traffic.Fetched] && s.seen[traffic.Producing]) {
+		d.pending = slices.Concat([]chaos.AimedFault{{Moment: afterOutput, Kind: a.Kind, For: a.For, Service: s.name}}, d.pending)
+	}
+}
+
 // arm schedules the inputs that lead to the moment of the current fault.
 func (d *Director) arm(s *service, from time.Duration) {
+	d.addKillAfterOutput(s)
 	a := d.current
 	weights := 1 + weight(a.AimedFault) // some records follow the last fault
 	for _, f := range d.pending {
 		if d.serviceFor(f) != nil || from < d.firstWork()+cycleTime {
 			weights += weight(f)
+		} else if f.Moment == chaos.BeforeCommit && s.seen[traffic.Producing] { // see replaceMoment and addKillAfterOutput
+			weights += weight(chaos.AimedFault{Moment: chaos.WhileProducing}) + weight(chaos.AimedFault{Moment: afterOutput})
 		}
 	}
 	a.service, a.armed, a.deadline = s, from, max(from, d.faultsEnd())+d.waitFor()

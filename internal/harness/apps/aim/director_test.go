@@ -23,7 +23,8 @@ const (
 type model struct {
 	*Director
 	handling, commitInterval, session time.Duration
-	onlyConsumes                      bool
+	onlyConsumes, onlyProduces        bool
+	transactional                     bool
 	config                            external.Config
 	onTick                            func()
 
@@ -31,6 +32,8 @@ type model struct {
 	member                            bool
 	available, fetched, rejected      int
 	dropping                          bool
+	unanswered                        []traffic.EventKind // the requests that arrived, and lost their responses
+	sending                           traffic.EventKind
 	kills                             []modelKill
 	cuts                              []chaos.NetworkFault
 	activeCuts                        []chaos.NetworkFaultKind // those of SetCut
@@ -57,9 +60,10 @@ func newModel(plan *chaos.Plan) *model {
 func (m *model) Release(share float64)       { m.available = int(math.Round(share * modelRecords)) }
 func (m *model) Notify(text string)          { m.notes = append(m.notes, text) }
 func (m *model) DropRequests()               { m.dropping = true }
-func (m *model) DropResponses()              { m.dropping = true }
 func (m *model) HoldResponses(time.Duration) {}
 func (m *model) Reset()                      { m.dropping = false }
+
+func (m *model) DropResponses() { m.dropping, m.unanswered = true, append(m.unanswered, m.sending) }
 
 func (m *model) Cut(f chaos.NetworkFault) {
 	if m.cuts = append(m.cuts, f); f.Peer == chaos.PeerBrokers {
@@ -87,10 +91,21 @@ func (m *model) assign(partitions ...traffic.Partition) {
 }
 
 func (m *model) send(kind traffic.EventKind) {
+	m.sending = kind
 	m.observe(traffic.Event{
 		At: m.now, Kind: kind, Instance: modelName, Link: m,
 		Reject: func() { m.rejected++ }, FailAfterAppend: func() { m.failed = append(m.failed, m.now) },
 	})
+}
+
+// relay produces the available records, as the relay of an outbox does.
+func (m *model) relay() {
+	if m.fetched < m.available {
+		m.fetched = m.available
+		if m.send(traffic.Producing); m.transactional {
+			m.send(traffic.Committing)
+		}
+	}
 }
 
 // run plays the plan, and returns the aimed faults that occurred.
@@ -103,6 +118,8 @@ func (m *model) run(t *testing.T) []traffic.Fault {
 		case m.now > m.faultsEnd()+Extension(m.plan.App):
 			t.Fatalf("the director is not done at %v: %q", m.now, m.notes)
 		case m.now < m.joins:
+		case m.onlyProduces:
+			m.relay()
 		case !m.member:
 			m.assign(traffic.Partition{Topic: "orders"})
 			m.nextCommit = m.now + m.commitInterval
@@ -131,7 +148,7 @@ func TestEverySeedHitsEveryMoment(t *testing.T) {
 		testutil.Must(t, m.plan.Validate())
 		faults := m.run(t)
 		for name, moment := range moments {
-			if name == chaos.WhileCommitting || name == chaos.WhileWorking { // package incidents adds these
+			if name == chaos.WhileCommitting || name == chaos.WhileWorking || name == afterOutput { // only incidents and other programs have these
 				continue
 			}
 			if !slices.ContainsFunc(faults, func(f traffic.Fault) bool { return strings.Contains(f.Text, moment.text) }) {
@@ -162,8 +179,21 @@ func TestKillsMeetAutomaticCommits(t *testing.T) {
 func TestProgramWithoutCommitsIsKilledWhileProducing(t *testing.T) {
 	m := newModel(newPlan(2))
 	m.commitInterval = time.Hour
-	if m.run(t); len(m.kills) != 2 || !m.kills[1].dropping {
-		t.Errorf("got the kills %+v, want that of the stall, and one with requests in flight: %q", m.kills, m.notes)
+	if m.run(t); len(m.kills) != 3 || !m.kills[1].dropping || !m.kills[2].dropping {
+		t.Errorf("got the kills %+v, want that of the stall, and two with requests in flight: %q", m.kills, m.notes)
+	}
+}
+
+func TestRelayIsKilledBeforeAndAfterItsOutputTakesEffect(t *testing.T) {
+	for transactional, want := range map[bool]traffic.EventKind{false: traffic.Producing, true: traffic.Committing} {
+		plan := newPlan(1)
+		plan.App.AimedFaults = []chaos.AimedFault{{Moment: chaos.BeforeCommit, Kind: chaos.AimedKill, For: chaos.Duration(time.Second)}}
+		m := newModel(plan)
+		m.onlyProduces, m.transactional, m.session = true, transactional, time.Second
+		if m.run(t); len(m.kills) != 2 || !m.kills[0].dropping || !m.kills[1].dropping || !slices.Equal(m.unanswered, []traffic.EventKind{want}) {
+			t.Errorf("transactional=%t: got the kills %+v and lost responses to %v, want a kill that loses a request, and one that loses the response to %v: %q",
+				transactional, m.kills, m.unanswered, want, m.notes)
+		}
 	}
 }
 

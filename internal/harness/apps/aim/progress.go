@@ -49,6 +49,9 @@ func (s *service) eventFor(f chaos.AimedFault) traffic.EventKind {
 	if f.Moment == chaos.WhileWorking && s.seen[traffic.Producing] && (f.Peer == chaos.PeerBrokers || !s.seen[traffic.Fetched]) {
 		return traffic.Producing
 	}
+	if f.Moment == afterOutput && s.seen[traffic.Committing] && !s.seen[traffic.Fetched] { // a transaction takes effect with its commit
+		return traffic.Committing
+	}
 	return moments[f.Moment].event
 }
 

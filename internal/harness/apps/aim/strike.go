@@ -11,6 +11,10 @@ import (
 	"odradek/internal/harness/apps/traffic"
 )
 
+// afterOutput is the moment at which an output takes effect, and its response never arrives. No plan
+// names it; see addKillAfterOutput.
+const afterOutput chaos.Moment = "after-output"
+
 // moments holds the event that shows each moment, and the delay from there to a fault of the instance.
 var moments = map[chaos.Moment]struct {
 	event traffic.EventKind
@@ -25,6 +29,7 @@ var moments = map[chaos.Moment]struct {
 	chaos.WhileResuming:   {traffic.Resuming, 0, "during a request for committed offsets"},
 	chaos.WhileCommitting: {traffic.SendingOffsets, 0, "that commit offsets"},
 	chaos.WhileWorking:    {traffic.Fetched, TickInterval / 2, "while the program works"},
+	afterOutput:           {traffic.Producing, 0, "after a send, before its response arrives"},
 }
 
 // actions describes the kinds whose names do not fit in a sentence.
@@ -84,7 +89,7 @@ func (d *Director) startStrike(e traffic.Event) {
 	case a.Moment == chaos.WhileProducing:
 		d.addEntry(e.At, chaos.AimedLostRequests)
 		d.hitLink(e)
-	case a.Moment == chaos.BeforeCommit:
+	case a.Moment == chaos.BeforeCommit, a.Moment == afterOutput:
 		d.hitLink(e)
 	}
 	switch {
@@ -183,7 +188,7 @@ func (d *Director) hitLink(e traffic.Event) {
 		return
 	case slices.Contains(s.links, e.Link):
 		return
-	case kind == chaos.AimedLostResponses:
+	case kind == chaos.AimedLostResponses, d.current.Moment == afterOutput:
 		e.Link.DropResponses()
 	case kind != chaos.AimedRejection:
 		e.Link.DropRequests()
