@@ -1,9 +1,11 @@
 package aim
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/chaos"
@@ -110,17 +112,37 @@ func (e *Exchange) LosesResponse(now time.Duration, bytes int) bool {
 // the incident proves nothing about some of them.
 func (d *Director) Hits() (lines, spared []string) {
 	for _, c := range d.callers {
-		switch {
+		switch cause := d.describeInterruption(c); {
 		case len(c.hit) > 0:
 			lines = append(lines, fmt.Sprintf("hits: %s lost a response of %s at %d of the %d positions in their exchange", c.service, c.peer, len(c.hit), len(c.seen)))
 		case c.calledLate:
 			lines = append(lines, fmt.Sprintf("hits: %s lost no response of %s: not reached", c.service, c.peer))
-			spared = append(spared, fmt.Sprintf("no call of %s to %s was hit, because it made none during the faults; use more inputs, or a shorter batch interval", c.service, c.peer))
+			spared = append(spared, fmt.Sprintf("no position in the calls of %s to %s was hit, because it got no response during the faults%s",
+				c.service, c.peer, cmp.Or(cause, "; use more inputs, or a shorter batch interval")))
 		default:
-			lines = append(lines, fmt.Sprintf("hits: %s did not call %s during or after the faults", c.service, c.peer))
+			lines = append(lines, fmt.Sprintf("hits: %s got no response of %s during or after the faults%s", c.service, c.peer, cause))
 		}
 	}
 	slices.Sort(lines)
 	slices.Sort(spared)
 	return lines, spared
+}
+
+// describeInterruption returns a clause if an instance of a caller has exited since the faults began,
+// or "". A call on a connection that a timed fault has reset fails without any traffic.
+func (d *Director) describeInterruption(c *caller) string {
+	log := d.observer.Log()
+	for _, p := range log.Processes {
+		if p.Service != c.service || !strings.HasPrefix(p.End, "exited") || p.To < d.plan.Phases.Calm.D() || log.Stopped > 0 && p.To >= log.Stopped {
+			continue
+		}
+		exit := fmt.Sprintf("%s %s at %v", p.Instance, p.End, p.To.Round(time.Millisecond))
+		for _, f := range d.plan.App.NetworkFaults {
+			if at := f.At.D(); f.Kind == chaos.NetworkReset && f.Peer == c.peer && slices.Contains(f.Machines(d.plan.App), p.Instance) && p.From <= at && at <= p.To {
+				return fmt.Sprintf("; a fault reset its connections at %v, and %s", at.Round(time.Millisecond), exit)
+			}
+		}
+		return "; " + exit
+	}
+	return ""
 }

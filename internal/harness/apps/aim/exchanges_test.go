@@ -70,3 +70,19 @@ func TestCallerThatMissesTheFaultsIsSpared(t *testing.T) {
 		t.Errorf("got the spared services %q, want only ledger", spared)
 	}
 }
+
+func TestCallerThatAFaultHasStoppedIsNotCalledIdle(t *testing.T) {
+	m := newFlakyModel()
+	m.plan.App.NetworkFaults = []chaos.NetworkFault{{At: chaos.Duration(22 * time.Second), Kind: chaos.NetworkReset, Instance: "ledger-1", Peer: "db"}}
+	m.observer.Started(1, "ledger", "ledger-1")
+	m.transact("ledger-1", 10*time.Second)
+	m.observer.Ended(23*time.Second, "ledger-1", "exited with code 0")
+	const want = "a fault reset its connections at 22s, and ledger-1 exited with code 0 at 23s"
+	if lines, _ := m.Hits(); len(lines) != 1 || !strings.Contains(lines[0], want) || strings.Contains(lines[0], "did not call") {
+		t.Errorf("got the hits %q, want %q", lines, want)
+	}
+	m.transact("ledger-1", 50*time.Second)
+	if _, spared := m.Hits(); len(spared) != 1 || !strings.Contains(spared[0], want) || strings.Contains(spared[0], "more inputs") {
+		t.Errorf("got the spared services %q, want %q and no advice on inputs", spared, want)
+	}
+}
