@@ -236,9 +236,11 @@ func (x *index) explainBacklog(s *subscription, stuck []*stored) traffic.Finding
 		verb = "committed"
 	}
 	stall := x.newStall(r, s.members, s.group)
-	return traffic.Finding{
+	finding := traffic.Finding{
 		Kind: ConsumerStuck, At: r.producedAt(), Count: len(stuck),
 		Text:   fmt.Sprintf("group %s stopped consuming %s, and never %s %s (%s)", s.group, s.topic.name, verb, r, r.content),
 		Advice: stall.advice(), Story: x.briefStory(nil, []*stored{r}, stall.steps...),
 	}
+	x.addExitOfService(&finding, slices.Collect(maps.Keys(s.members))...)
+	return finding
 }

@@ -77,7 +77,6 @@ func check(log *traffic.Log, pipelines []chaos.Pipeline, backlogs bool) (o Outco
 	if log.Ending != nil {
 		x.checkEnding(pipelines, &o)
 	}
-	x.addExits(o.Findings)
 	for i, f := range o.Findings {
 		if f.Kind == PipelineDuplicate && f.At > 0 && !slices.ContainsFunc(log.Sinks, func(s traffic.Sink) bool { return !s.Endpoint }) { // rows have no exact time
 			o.Findings[i].Story = withoutFaultsAfter(f.Story, f.At)

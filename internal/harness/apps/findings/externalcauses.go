@@ -98,6 +98,11 @@ func (x *index) diagnoseLostSend(f *flow, it *item, client string, from, to time
 		formatTime(s.Sent), client, s.partition, formatAcks(s.Acks), AcknowledgedLost, x.adviseOnLoss(s))
 }
 
+// isPublished reports whether an attempt has left a committed record in a topic that has consumers.
+func (s *send) isPublished() bool {
+	return s.stored != nil && !s.stored.aborted && s.partition.topic.consumed()
+}
+
 // explainUnpublished describes an accepted HTTP request without an output, and diagnoses the cause.
 func (x *index) explainUnpublished(f *flow, request *stored) traffic.Finding {
 	it, call := f.itemOf[request], request.call
@@ -109,7 +114,7 @@ func (x *index) explainUnpublished(f *flow, request *stored) traffic.Finding {
 		finding.Text = describeCounts(f, it)
 	}
 	sends := x.sendsOf(f, it)
-	published := slices.IndexFunc(sends, func(s *send) bool { return s.stored != nil && !s.stored.aborted && s.partition.topic.consumed() })
+	published := slices.IndexFunc(sends, (*send).isPublished)
 	var consumed *stored
 	var evidence []traffic.Step
 	switch client, diverted := f.diagnoseDiverted(sends); {

@@ -67,6 +67,7 @@ func (x *index) checkFreshRequests(source traffic.Source, o *Outcome) {
 			Advice: "Look in its log for a producer, thread or connection that has failed permanently. Replace it, or exit: " +
 				"nothing restarts a process that stays alive. " + adviseOnDeadline(waited),
 		})
+		x.addExitOfService(&o.Findings[len(o.Findings)-1], name)
 		return
 	}
 }

@@ -40,6 +40,7 @@ func (x *index) checkMembers() (found []traffic.Finding) {
 			Text:   fmt.Sprintf("%s kept running, but took no part in group %s after %s", name, groups[name], formatTime(poll.At)),
 			Advice: advice,
 		})
+		x.addExitOfService(&found[len(found)-1], name)
 	}
 	return found
 }

@@ -95,7 +95,8 @@ func (f *flow) expected(it *item) []*stored {
 }
 
 // checkDelivery finds the inputs that have no output. The inputs at the end of a partition are
-// excused while the program is still working through a backlog, or faults are still active.
+// excused while the program is still working through a backlog, or faults are still active,
+// unless they are committed and no instance is left.
 func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 	cutoff := x.cutoff()
 	busy := x.faultsAfter(cutoff)
@@ -115,12 +116,14 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 		}
 	}
 	var missing []*stored
-	pending := 0
+	pending, abandoned := 0, x.abandoned(f)
 	for _, it := range f.items {
 		expected := f.expected(it)
 		for _, r := range expected[min(len(expected), len(it.outputs)):] {
 			switch {
 			case r.origin == nil && r.call == nil:
+			case abandoned && r.commitPast(succeeded) != nil:
+				missing, it.missing = append(missing, r), true
 			case r.producedAt() > cutoff && r.origin != nil && r.origin.Client != traffic.InputClient:
 				// A program that feeds the source itself always has records in flight.
 			case r.producedAt() > cutoff || busy && r.offset >= passed[r.partition]:
@@ -134,6 +137,7 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 	case len(missing) > 0:
 		finding := x.explainMissing(f, earliest(missing))
 		finding.Kind, finding.Count = PipelineMissing, len(missing)
+		x.addExitOfCarrier(&finding, f, earliest(missing))
 		finding.Advice += describeOtherCause(missing)
 		return &finding, ""
 	case pending > 0:

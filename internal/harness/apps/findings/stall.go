@@ -44,23 +44,7 @@ func beforeStop(log *traffic.Log, at time.Duration) bool { return log.Stopped ==
 
 // consumersOf returns the instances of the services that consume a topic, or else all instances.
 func (x *index) consumersOf(t *topic) map[string]bool {
-	services := map[string]bool{}
-	add := func(client string) {
-		if processes := x.processes[client]; len(processes) > 0 {
-			services[processes[0].Service] = true
-		}
-	}
-	for _, p := range t.partitions {
-		for _, f := range p.fetches {
-			add(f.Client)
-		}
-	}
-	for _, a := range x.log.Assignments {
-		if slices.ContainsFunc(a.Partitions, func(p traffic.Partition) bool { return p.Topic == t.name }) {
-			add(a.Client)
-		}
-	}
-	instances := map[string]bool{}
+	services, instances := x.readersOf(t), map[string]bool{}
 	for _, p := range x.log.Processes {
 		instances[p.Instance] = len(services) == 0 || services[p.Service]
 	}
