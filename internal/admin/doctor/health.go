@@ -24,7 +24,7 @@ func unhealthyNodes(c *Cluster) (found []Finding) {
 		case v.Uncopied > 0:
 			found = append(found, Finding{Critical,
 				fmt.Sprintf("node %d is demoted, but keeps leading %d of its partitions, because only it has their last records with acks=1: %s", v.Node, v.Uncopied, v.Detail),
-				fmt.Sprintf("%s. They wait until a follower has copied those records. To lose the records and elect other leaders now, stop node %d: `systemctl stop odradek`, or `kubectl delete pod` with its name", remedy, v.Node)})
+				fmt.Sprintf("%s. They wait until a follower has copied those records. To lose the records and elect other leaders now, stop node %d: `systemctl stop odradek`, or `kubectl delete pod` with its name. A partition whose ISR has only that node may then be offline until it returns", remedy, v.Node)})
 		case v.Leads:
 			found = append(found, Finding{Critical, fmt.Sprintf("node %d is demoted, but leads partitions that have no other usable replica: %s", v.Node, v.Detail), remedy + recovery})
 		case v.Demoted:

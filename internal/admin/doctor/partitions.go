@@ -43,7 +43,7 @@ func stalledPartitions(c *Cluster) (found []Finding) {
 		return !isUnreachable(p.Leader) && slices.ContainsFunc(p.ISR, isUnreachable)
 	})
 	if len(names) > 0 {
-		found = append(found, Finding{Critical, fmt.Sprintf("%d %s can't acknowledge records with acks=all, because an in-sync replica is unreachable (%s)",
+		found = append(found, Finding{Critical, fmt.Sprintf("%d %s can't acknowledge records with acks=all or acks=1, because an in-sync replica is unreachable (%s)",
 			len(names), plural(len(names), "partition", "partitions"), list(names)), remedy})
 	}
 	return found
