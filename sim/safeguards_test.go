@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"maps"
@@ -141,11 +142,17 @@ var resumeLimits = map[string]time.Duration{
 	"cut link between zones": 25 * time.Second, "lost larger site": 20 * time.Second, "blocked port": 25 * time.Second, "hung disk": 25 * time.Second,
 }
 
+// table returns the clients' history so far.
+func (o *observed) table() *history.Table {
+	table, err := history.Collect(bytes.NewReader(o.written.Bytes()))
+	testutil.Must(o.t, err)
+	return table
+}
+
 // writeGaps returns each partition's longest time without a write, in ascending order. Two runs may
 // place their partitions differently.
 func (o *observed) writeGaps() (gaps []time.Duration) {
-	table, err := history.Collect(&o.written)
-	testutil.Must(o.t, err)
+	table := o.table()
 	plan := o.plan
 	plan.ResumeWithin = 1 // only plans with a lasting fault are measured
 	for _, each := range outage.Measure(&plan, table) {
@@ -155,6 +162,30 @@ func (o *observed) writeGaps() (gaps []time.Duration) {
 	}
 	if len(gaps) != plan.Cluster.Topics[0].Partitions {
 		o.t.Fatalf("got the gaps %v, want one for each partition", gaps)
+	}
+	slices.Sort(gaps)
+	return gaps
+}
+
+// acksOneGaps is like writeGaps for the writes with acks=1, which continue in many outages of the others.
+func (o *observed) acksOneGaps() []time.Duration {
+	if o.plan.Side.Canaries[0].OnlyAcksAll {
+		return nil
+	}
+	table := o.table()
+	from, end := seconds(steadyFrom).D(), o.plan.Phases.FaultsEnd().D()
+	gaps := make([]time.Duration, o.plan.Cluster.Topics[0].Partitions)
+	for index := range gaps {
+		times := []time.Duration{from, end}
+		for _, s := range table.Sends {
+			if p, _ := s.Place(); s.Acknowledged() && s.Acks == history.AcksOne && int(p.Index) == index {
+				times = append(times, min(max(time.Duration(s.Done), from), end))
+			}
+		}
+		slices.Sort(times)
+		for i := range times[1:] {
+			gaps[index] = max(gaps[index], (times[i+1] - times[i]).Round(time.Millisecond))
+		}
 	}
 	slices.Sort(gaps)
 	return gaps
@@ -195,14 +226,14 @@ func TestSafeguardsCostNoAvailability(t *testing.T) {
 					for _, n := range o.pass().Report.Exceptions[verdict.LostWrite] {
 						lost += n
 					}
-					return append(o.writeGaps(), o.vacancy()), lost
+					return append(slices.Concat(o.writeGaps(), o.acksOneGaps()), o.vacancy()), lost
 				}
 				on, lostOn := measure("true")
 				off, lostOff := measure("false")
 				if lostOn > lostOff {
 					t.Errorf("%d acknowledged records are lost with the safeguards, and %d without", lostOn, lostOff)
 				}
-				t.Logf("outages of the partitions and the quorum: %v with the safeguards, %v without", on, off)
+				t.Logf("outages of acks=all, acks=1 and the quorum: %v with the safeguards, %v without", on, off)
 				limit, isLimited := resumeLimits[name]
 				if longest := slices.Max(on); isLimited && longest > limit {
 					t.Errorf("got an outage of %v, want at most %v", longest, limit)

@@ -46,6 +46,8 @@ type ManagerConfig struct {
 	Controller Controller
 	// Lease is controller.Controller.Lease. If it is nil, the node holds the lease whenever it is in session.
 	Lease func() health.Lease
+	// UpToDate is controller.Controller.UpToDate. It is required if Lease is set.
+	UpToDate func() time.Time
 	// TopicSettings derives a topic's settings from the image's configs.
 	TopicSettings func(img *metadata.Image, topic string) TopicSettings
 	// Complete reports whether img contains everything that was committed before this process

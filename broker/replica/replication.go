@@ -49,8 +49,13 @@ type replication struct {
 	leaseWatched bool
 	// tailEnd is the end of the records that this leader has acknowledged above the high watermark, or 0.
 	// It may be read without the lock.
-	tailEnd     atomic.Int64
-	completions completions
+	tailEnd atomic.Int64
+	// withdrawn is set while no follower is offered as the successor, and may be read without the lock.
+	// withdrawalStepAt is when it was set, or else when an ending lease first made an append wait. The
+	// high watermark has not advanced since.
+	withdrawn        atomic.Bool
+	withdrawalStepAt time.Time
+	completions      completions
 	// onAck lets the assertions check each request that succeeds.
 	onAck func(*PendingAppend)
 }
@@ -105,6 +110,7 @@ func (r *replication) follow(leader, epoch int32) {
 func (r *replication) stepDown(err *kerr.Error) {
 	r.lead = nil
 	r.tailEnd.Store(0)
+	r.endWithdrawal()
 	r.failPending(err)
 }
 
@@ -157,6 +163,7 @@ func (r *replication) succeed(a *PendingAppend) { r.complete(a, nil) }
 func (r *replication) releaseCommitted(mark int64) {
 	r.uncommitted.release(mark, r.succeed)
 	r.unconfirmed.release(mark, r.succeed)
+	r.endWithdrawal()
 	if end := r.tailEnd.Load(); end != 0 && end <= mark {
 		r.tailEnd.Store(0)
 	}

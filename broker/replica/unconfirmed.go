@@ -13,6 +13,13 @@ import (
 // Without the lease, the append completes when the high watermark passes it, so writes continue while
 // the metadata quorum is unavailable. It also completes when the lease is granted: the metadata is
 // current then, and the append would have failed if the replica had stopped leading.
+//
+// While the lease is ending, appends wait too, so that followers can copy the tail and take over. That is
+// of no use if the high watermark is stuck and the controller does not move the partition. The leader then
+// withdraws the partition from the handover, and uses the lease again until the high watermark advances.
+
+// handoverWait is how long a stuck partition stays in the handover. It covers two reviews of the controller.
+const handoverWait = time.Second
 
 // leaseCheckInterval is how often a partition with unconfirmed appends checks the lease.
 const leaseCheckInterval = 50 * time.Millisecond
@@ -45,16 +52,39 @@ func (p *replicaState) watchLease() {
 	})
 }
 
-// extendTail reports whether the leader may acknowledge the records before end on its own. While the lease
-// is ending, it may only if the high watermark can't advance. p.mu is held.
+// extendTail reports whether the leader may acknowledge the records before end on its own. p.mu is held.
 func (p *replicaState) extendTail(end int64) bool {
 	before := p.tailEnd.Load()
 	p.tailEnd.Store(max(before, end)) // first, so that Tails can't miss it if the lease is just ending
-	if lease := p.manager.lease(); lease == health.Held || lease == health.Ending && p.lead.underMinISR() {
+	if lease := p.manager.lease(); lease == health.Held || lease == health.Ending && (p.lead.underMinISR() || p.withdraw()) {
 		return true
 	}
 	p.tailEnd.Store(before)
 	return false
+}
+
+// withdraw takes the next step in withdrawing a partition from the handover. It reports whether that is
+// complete: the controller has received a heartbeat that names no successor, and this node has applied
+// everything that it decided before. p.mu is held.
+func (p *replicaState) withdraw() bool {
+	switch upToDate := p.manager.cfg.UpToDate(); {
+	case p.withdrawn.Load():
+		return upToDate.After(p.withdrawalStepAt)
+	case p.withdrawalStepAt.IsZero():
+		p.withdrawalStepAt = time.Now()
+	case upToDate.Sub(p.withdrawalStepAt) > handoverWait:
+		p.withdrawn.Store(true) // first, so that every heartbeat after withdrawalStepAt reports it
+		p.withdrawalStepAt = time.Now()
+	}
+	return false
+}
+
+// endWithdrawal includes the partition in handovers again.
+func (r *replication) endWithdrawal() {
+	if !r.withdrawalStepAt.IsZero() {
+		r.withdrawalStepAt = time.Time{}
+		r.withdrawn.Store(false)
+	}
 }
 
 func (m *Manager) lease() health.Lease {
@@ -68,15 +98,16 @@ func (m *Manager) lease() health.Lease {
 }
 
 // Tails lists the partitions in which this node has acknowledged records above the high watermark. It does
-// not wait for the disk: no follower counts as having copied the tail of a partition that is locked.
+// not wait for the disk: no follower counts as having copied the tail of a partition that is locked
+// or withdrawn.
 func (m *Manager) Tails() (tails []health.Tail) {
 	for _, p := range m.sortedPartitions() {
-		if p.tailEnd.Load() == 0 {
+		if !p.withdrawn.Load() && p.tailEnd.Load() == 0 {
 			continue
 		}
 		tail := health.Tail{Topic: p.topic, Index: p.index}
 		if p.mu.TryLock() {
-			if p.lead != nil {
+			if p.lead != nil && !p.withdrawn.Load() {
 				for _, f := range p.lead.followers {
 					if f.logEndOffset >= p.tailEnd.Load() {
 						tail.CopiedBy = append(tail.CopiedBy, f.id)

@@ -1,10 +1,13 @@
 package replica
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/internal/protocol/health"
 )
 
 func TestLeaderWithoutSessionDoesNotAcknowledgeAlone(t *testing.T) {
@@ -42,5 +45,42 @@ func TestOnlyReplicaAcknowledgesWithoutSession(t *testing.T) {
 		c.create(topicID, 1)
 		c.nodes[1].sessionExpired.Store(true)
 		c.produce(1, 1, "v", 1).want(t, nil)
+	})
+}
+
+func TestDemotedLeaderAcknowledgesAloneOnceItHasWithdrawnAStuckPartition(t *testing.T) {
+	testCluster(t, 3, func(c *cluster) {
+		var upToDate atomic.Int64
+		c.create(topicID, 1, 2, 3)
+		c.stall(3)
+		c.settle()
+		m := c.nodes[1].manager
+		m.cfg.Lease = func() health.Lease { return health.Ending }
+		m.cfg.UpToDate = func() time.Time { return time.Unix(0, upToDate.Load()) }
+		heartbeat := func() []health.Tail {
+			time.Sleep(2 * handoverWait)
+			upToDate.Store(time.Now().UnixNano())
+			tails := m.Tails()
+			time.Sleep(2 * leaseCheckInterval)
+			return tails
+		}
+		a := c.produce(1, 1, "stuck", 1)
+		if tails := heartbeat(); len(tails) > 0 {
+			t.Errorf("got the tails %v at first, want none", tails)
+		}
+		a.wantNone(t) // The controller may still act on that report.
+		if tails := heartbeat(); len(tails) != 1 || len(tails[0].CopiedBy) > 0 {
+			t.Errorf("got the tails %v, want one without a successor", tails)
+		}
+		a.want(t, nil)
+		c.produce(1, 1, "alone", 1).want(t, nil)
+
+		c.unstall(3)
+		if tails := heartbeat(); len(tails) > 0 {
+			t.Errorf("got the tails %v after the follower has returned, want none", tails)
+		}
+		c.stall(3)
+		c.settle()
+		c.produce(1, 1, "paused again", 1).wantNone(t)
 	})
 }
