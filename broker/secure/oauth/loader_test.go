@@ -117,3 +117,35 @@ func TestUnknownKeysWaitForTheNextPermittedReload(t *testing.T) {
 		}
 	})
 }
+
+func TestKeyReplacedUnderTheSameIDIsReloaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, replacement, stranger, kept := newSigner(t, "1"), newSigner(t, "1"), newSigner(t, "1"), newSigner(t, "2")
+		c, provider := startWithProvider(t)
+		provider.serve(set(old, kept), retryMin)
+		provider.serve(set(replacement, kept), 0)
+		var logins sync.WaitGroup
+		for range 20 {
+			valid, invalid := replacement.token(nil), stranger.token(nil)
+			logins.Go(func() {
+				if _, err := c.Check(valid); err != nil {
+					t.Errorf("a token of the replacement got error %v", err)
+				}
+			})
+			logins.Go(func() {
+				if _, err := c.Check(invalid); err == nil || errors.Is(err, sasl.ErrUnverifiable) {
+					t.Errorf("a bad signature got error %v, want a rejection", err)
+				}
+			})
+		}
+		synctest.Wait()
+		start := time.Now()
+		if _, err := c.Check(kept.token(nil)); err != nil || time.Since(start) > 0 {
+			t.Errorf("a token of a known key got error %v after %v, want it accepted at once", err, time.Since(start))
+		}
+		logins.Wait()
+		if provider.requests != 1 {
+			t.Errorf("the provider got %d requests, want 1", provider.requests)
+		}
+	})
+}

@@ -77,11 +77,11 @@ const secondsMax = 1 << 53
 
 // Check implements secure.TokenChecker.
 func (c *checker) Check(token string) (*sasl.Identity, error) {
-	claims := jwt.MapClaims{}
-	parsed, err := c.parser.ParseWithClaims(token, claims, c.key)
+	parsed, err := c.verify(token)
 	if err != nil {
 		return nil, err
 	}
+	claims := parsed.Claims.(jwt.MapClaims)
 	if seconds, _ := claims["nbf"].(float64); seconds > secondsMax {
 		return nil, jwt.ErrTokenNotValidYet
 	}
@@ -103,21 +103,24 @@ func (c *checker) Check(token string) (*sasl.Identity, error) {
 	return &sasl.Identity{User: user, Expires: expires.Time, Groups: groups}, nil
 }
 
-// key returns the keys that may have signed a token, and reloads the key set if it has none. While the
-// key set can't be loaded, an unknown key may be a new one, so its token does not count as invalid.
-func (c *checker) key(token *jwt.Token) (any, error) {
-	// A token that no key can make valid, such as one for another listener's provider, waits for none.
-	invalid := c.validator.Validate(token.Claims)
-	var found []jwt.VerificationKey
+// verify parses a token, and reloads the key set if none of its keys has signed it. A provider may give
+// a new key the ID of an old one, so a failed signature counts as an unknown key. While the key set
+// can't be loaded, an unknown key may be a new one, so its token does not count as invalid.
+func (c *checker) verify(token string) (parsed *jwt.Token, err error) {
 	failure := c.await(func(keys keySet) bool {
-		found = keys.candidates(token)
-		return len(found) > 0 || invalid != nil
+		needsKey := false
+		parsed, err = c.parser.Parse(token, func(t *jwt.Token) (any, error) {
+			// A token that no key can make valid, such as one for another listener's provider, waits for none.
+			needsKey = c.validator.Validate(t.Claims) == nil
+			if found := keys.candidates(t); len(found) > 0 {
+				return jwt.VerificationKeySet{Keys: found}, nil
+			}
+			return nil, errors.New("the identity provider has no key with the token's key ID and algorithm")
+		})
+		return err == nil || !needsKey
 	})
-	switch {
-	case len(found) > 0:
-		return jwt.VerificationKeySet{Keys: found}, nil
-	case failure != nil:
+	if failure != nil {
 		return nil, fmt.Errorf("%w: %w", sasl.ErrUnverifiable, failure)
 	}
-	return nil, errors.New("the identity provider has no key with the token's key ID and algorithm")
+	return parsed, err
 }
