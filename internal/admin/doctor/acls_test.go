@@ -17,6 +17,10 @@ func TestACLsOfGroupsNeedTheClaimOnEveryNode(t *testing.T) {
 	compare(t, "two nodes", ExamineCluster(c), []string{"warning: the ACLs for groups, including DENY rules, have no effect on node 3", "warning: nodes have different values of " + config.GroupsClaim})
 	c.Nodes[2].Settings[config.GroupsClaim] = "groups"
 	compare(t, "all nodes", ExamineCluster(c), nil)
+	for i := range c.Nodes {
+		c.Nodes[i].Settings = nil
+	}
+	compare(t, "unreadable settings", ineffectiveACLs(c), nil)
 }
 
 func TestNodesMustAgreeOnUsersAndPermissions(t *testing.T) {
