@@ -239,6 +239,7 @@ func TestOpenIDLoginAcceptsOnlyValidResponses(t *testing.T) {
 		"wrong state":                 {response: map[string]string{"state": "x"}, want: 403, text: "not started in this browser"},
 		"wrong code":                  {response: map[string]string{"code": "x"}, want: 401, text: "no valid token"},
 		"provider unavailable":        {status: 503, want: 502, text: "can't be reached"},
+		"provider limits requests":    {status: 429, want: 502, text: "can't be reached"},
 		"no JWT":                      {spoil: func(access, _ claims) { clear(access) }, want: 401, text: "no valid token"},
 		"for another cluster":         {spoil: func(access, _ claims) { access["aud"] = "x" }, want: 401, text: "another audience"},
 		"provider's clock is ahead":   {spoil: func(access, _ claims) { access["nbf"] = time.Now().Add(time.Hour).Unix() }, want: 401, text: "clocks"},

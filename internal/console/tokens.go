@@ -57,7 +57,11 @@ func (t *tokens) mechanism() sasl.Mechanism {
 
 func isProviderDown(err error) bool {
 	rejection, responded := errors.AsType[*oauth2.RetrieveError](err)
-	return errors.As(err, new(*url.Error)) || responded && rejection.Response.StatusCode >= http.StatusInternalServerError
+	if !responded {
+		return errors.As(err, new(*url.Error))
+	}
+	status := rejection.Response.StatusCode
+	return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
 
 // explainToken returns a message for the user that explains why the identity provider issued no
