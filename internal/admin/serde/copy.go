@@ -17,13 +17,16 @@ type CopyResult struct {
 	Changes []string `json:"changes"`
 	// Problems name what the target still lacks. They don't keep other subjects from being copied.
 	Problems []string `json:"problems"`
+	// Notes name what was left alone on purpose.
+	Notes []string `json:"notes,omitempty"`
 	// Versions is the number of versions at the source.
 	Versions int `json:"versions"`
 }
 
 // Copy copies all subjects from one registry to another, with their version numbers, schema IDs,
 // configuration and modes. It includes soft-deleted versions, because records may still refer to them. It
-// replaces no version at the target, and can be repeated after any failure.
+// replaces no version at the target, changes nothing for subjects that only the target has, and can be
+// repeated after any failure.
 func Copy(ctx context.Context, source, target *Subjects, dryRun bool) (CopyResult, error) {
 	c := &copier{source: source, target: target, dryRun: dryRun, modes: map[string]string{}, CopyResult: CopyResult{Changes: []string{}, Problems: []string{}}}
 	theirs, err := source.allVersions(ctx)
@@ -31,7 +34,12 @@ func Copy(ctx context.Context, source, target *Subjects, dryRun bool) (CopyResul
 		return c.CopyResult, fmt.Errorf("source: %w", err)
 	}
 	c.Versions = len(theirs)
-	err = c.copyVersions(ctx, theirs)
+	ours, err := target.allVersions(ctx)
+	if err != nil {
+		return c.CopyResult, fmt.Errorf("target: %w", err)
+	}
+	c.findExtras(theirs, ours)
+	err = c.copyVersions(ctx, theirs, ours)
 	if err == nil {
 		err = c.copySettings(ctx, theirs)
 	}
@@ -102,6 +110,28 @@ type copier struct {
 	dryRun         bool
 	// modes holds the earlier mode of each subject that this copy has put into the mode IMPORT.
 	modes map[string]string
+	// foreign holds the subjects that only the target has.
+	foreign map[string]bool
+	// perSubject means that the settings which subjects inherit are left alone. Each copied subject
+	// gets those that are in effect for it instead.
+	perSubject bool
+}
+
+// findExtras finds the foreign subjects, and reports the active versions of other subjects that only
+// the target has.
+func (c *copier) findExtras(theirs, ours []storedVersion) {
+	subjects, paths := map[string]bool{}, map[string]bool{}
+	for _, v := range theirs {
+		subjects[v.Subject], paths[v.path()] = true, true
+	}
+	c.foreign = map[string]bool{}
+	for _, v := range ours {
+		if !subjects[v.Subject] {
+			c.foreign[v.Subject] = true
+		} else if !paths[v.path()] && !v.deleted {
+			c.Problems = append(c.Problems, fmt.Sprintf("%v: only the target has it", v))
+		}
+	}
 }
 
 // tolerate records a registry's rejection of one item as a problem. It returns any other error.
@@ -130,11 +160,7 @@ func (c *copier) change(ctx context.Context, description, method, path, body str
 	return err
 }
 
-func (c *copier) copyVersions(ctx context.Context, theirs []storedVersion) error {
-	ours, err := c.target.allVersions(ctx)
-	if err != nil {
-		return fmt.Errorf("target: %w", err)
-	}
+func (c *copier) copyVersions(ctx context.Context, theirs, ours []storedVersion) error {
 	existing, byID := map[string]storedVersion{}, map[string]storedVersion{}
 	for _, v := range ours {
 		existing[v.path()], byID[v.qualifiedID()] = v, v
@@ -185,6 +211,9 @@ func (c *copier) copyVersions(ctx context.Context, theirs []storedVersion) error
 	}
 	stale = append(stale, slices.DeleteFunc(imported, func(v storedVersion) bool { return !v.deleted })...)
 	_, err = c.applyAll(stale, func(v storedVersion) error {
+		if err := c.startImport(ctx, v.Subject); err != nil {
+			return err
+		}
 		return c.change(ctx, fmt.Sprint("soft-delete ", v), http.MethodDelete, v.path(), "")
 	})
 	return err
@@ -250,16 +279,25 @@ func (c *copier) applyAll(pending []storedVersion, apply func(storedVersion) err
 	}
 }
 
+// startImport puts a subject into the mode IMPORT, in which even a read-only target accepts changes.
+// copyMode ends it.
+func (c *copier) startImport(ctx context.Context, subject string) error {
+	if _, started := c.modes[subject]; started {
+		return nil
+	}
+	earlier, err := c.target.mode(ctx, settingPath("mode", subject))
+	if err == nil {
+		err = c.setMode(ctx, subject, importMode)
+	}
+	if err == nil {
+		c.modes[subject] = strings.TrimSuffix(earlier, importMode)
+	}
+	return err
+}
+
 func (c *copier) importVersion(ctx context.Context, v storedVersion) error {
-	if _, started := c.modes[v.Subject]; !started {
-		earlier, err := c.target.mode(ctx, settingPath("mode", v.Subject))
-		if err == nil {
-			err = c.setMode(ctx, v.Subject, importMode)
-		}
-		if err != nil {
-			return err
-		}
-		c.modes[v.Subject] = strings.TrimSuffix(earlier, importMode)
+	if err := c.startImport(ctx, v.Subject); err != nil {
+		return err
 	}
 	body := v.Registered
 	body.Subject = ""

@@ -3,6 +3,7 @@ package serde
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -26,10 +27,13 @@ func settingPath(kind, scope string) string {
 	return strings.TrimSuffix("/"+kind+"/"+url.PathEscape(scope), "/")
 }
 
-// ownSettingPath returns the path that shows what to copy for a scope. For "", a registry shows a
+// isInherited reports whether a scope is one from which subjects inherit.
+func isInherited(scope string) bool { return scope == contextOf(scope) }
+
+// copiedPath returns the path that shows what to copy for a scope. For "", a registry shows a
 // default that can't be told from a stored value, so the setting in effect is used.
-func ownSettingPath(kind, scope string) string {
-	if scope == "" {
+func (c *copier) copiedPath(kind, scope string) string {
+	if scope == "" || c.perSubject {
 		return settingPath(kind, scope) + inEffect
 	}
 	return settingPath(kind, scope)
@@ -100,7 +104,18 @@ func (c *copier) copySettings(ctx context.Context, versions []storedVersion) err
 	}
 	delete(found, globalContext)
 	scopes := slices.Sorted(maps.Keys(found))
+	scopes = slices.DeleteFunc(scopes, func(scope string) bool {
+		if c.foreign[scope] {
+			c.Problems = append(c.Problems, scope+": it is an alias at the source, but a subject at the target")
+		}
+		return c.foreign[scope]
+	})
 	all := append([]string{globalContext}, scopes...) // the others inherit from it
+	if reason := c.reasonToKeepInherited(ctx); reason != "" {
+		c.Notes = append(c.Notes, "global settings and those of contexts are not copied, and each subject gets its own instead, because "+reason)
+		c.perSubject, scopes = true, slices.DeleteFunc(scopes, isInherited)
+		all = scopes
+	}
 	// Modes follow the configuration, because a read-only scope accepts none.
 	if err := c.forEach(ctx, all, "the configuration", c.copyConfig); err != nil {
 		return err
@@ -109,6 +124,18 @@ func (c *copier) copySettings(ctx context.Context, versions []storedVersion) err
 		return err
 	}
 	return c.forEach(ctx, scopes, "the settings", c.compareSettings)
+}
+
+// reasonToKeepInherited returns why the settings that subjects inherit can't be copied, or "".
+func (c *copier) reasonToKeepInherited(ctx context.Context) string {
+	if len(c.foreign) > 0 {
+		return "the target has subjects that the source does not show, such as " + slices.Min(slices.Collect(maps.Keys(c.foreign)))
+	}
+	_, _, err := c.settings(ctx, settingPath("config", globalContext)) // copyConfig reports other errors
+	if failure, ok := errors.AsType[*RegistryError](err); ok && failure.Status == http.StatusForbidden {
+		return fmt.Sprintf("reading them needs a permission, which in odradek is DESCRIBE on the cluster (%v)", err)
+	}
+	return ""
 }
 
 func (c *copier) forEach(ctx context.Context, scopes []string, what string, do func(context.Context, string) error) error {
@@ -135,7 +162,7 @@ func (c *copier) settings(ctx context.Context, path string) (theirs, ours map[st
 
 // copyConfig sets the keys of a scope's configuration that differ at the target.
 func (c *copier) copyConfig(ctx context.Context, scope string) error {
-	theirs, ours, err := c.settings(ctx, ownSettingPath("config", scope))
+	theirs, ours, err := c.settings(ctx, c.copiedPath("config", scope))
 	maps.DeleteFunc(theirs, func(key string, value any) bool { return reflect.DeepEqual(ours[key], value) })
 	if len(theirs) == 0 {
 		return err
@@ -148,22 +175,25 @@ func (c *copier) copyConfig(ctx context.Context, scope string) error {
 	return c.change(ctx, fmt.Sprintf("configure %s with %s", scopeName(scope), body), http.MethodPut, settingPath("config", scope), body)
 }
 
-// copyMode gives a scope the source's mode. If the source shows none, it ends the mode IMPORT, also
-// after an earlier copy was interrupted.
+// copyMode ends the mode IMPORT, also after an earlier copy was interrupted, and gives a scope the
+// source's mode.
 func (c *copier) copyMode(ctx context.Context, scope string) error {
-	path := ownSettingPath("mode", scope)
-	ours, err := c.target.mode(ctx, path)
+	path := c.copiedPath("mode", scope)
+	theirs, unread := c.source.mode(ctx, path)
+	ours, err := c.target.mode(ctx, settingPath("mode", scope))
+	if err == nil && ours == importMode && (theirs == "" || c.perSubject && theirs != importMode) {
+		err = c.setMode(ctx, scope, c.modes[scope])
+	}
+	if err == nil {
+		ours, err = c.target.mode(ctx, path)
+	}
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
-	theirs, unread := c.source.mode(ctx, path)
-	switch {
-	case theirs != "" && theirs != ours:
+	if theirs != "" && theirs != ours {
 		if err = c.setMode(ctx, scope, theirs); err == nil {
 			c.Changes = append(c.Changes, fmt.Sprintf("set the mode of %s to %s", scopeName(scope), theirs))
 		}
-	case theirs == "" && ours == importMode:
-		err = c.setMode(ctx, scope, c.modes[scope])
 	}
 	if err == nil && unread != nil {
 		return fmt.Errorf("source: %w", unread)

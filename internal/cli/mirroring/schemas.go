@@ -85,7 +85,7 @@ const unlistedSettingsNote = "a registry can't list subjects and contexts that n
 func printSchemaCopy(out io.Writer, result serde.CopyResult, executed, complete bool) (err error) {
 	printLabeled(out, "Change", result.Changes)
 	printLabeled(out, "Problem", result.Problems)
-	printLabeled(out, "Note", []string{unlistedSettingsNote})
+	printLabeled(out, "Note", append(result.Notes, unlistedSettingsNote))
 	switch {
 	case !complete:
 	case executed || len(result.Changes) == 0:

@@ -62,11 +62,11 @@ func TestCopyKeepsIDsAndCanBeRepeated(t *testing.T) {
 		step{"GET root /schemas/ids/9", "", 200, "int"},
 		step{"GET root /subjects/gone/versions", "", 404, ""},
 		step{"GET root /config", "", 200, "FULL"},
-		step{"POST root /subjects/a/versions", `{"schema":"\"long\""}`, 200, "100002"},
 	)
 	if again, err := copyWith(0, false); err != nil || len(again.Changes)+len(again.Problems) > 0 {
 		t.Errorf("a repeated copy returned %+v and error %v, want nothing to do", again, err)
 	}
+	target.run(step{"POST root /subjects/a/versions", `{"schema":"\"long\""}`, 200, "100002"})
 }
 
 func TestCopyReplacesNoSchemaOfTheTarget(t *testing.T) {
@@ -135,4 +135,71 @@ func TestCopyKeepsEmptyRulesAndMetadata(t *testing.T) {
 		t.Fatalf("the copy returned %+v and error %v, want it complete", result, err)
 	}
 	target.run(step{"GET root /subjects/a/versions/1", "", 200, `"metadata":{},"ruleSet":{}`})
+}
+
+// copyTo copies f's subjects, and fails the test unless the copy is complete.
+func (f *fixture) copyTo(target *serde.Subjects) serde.CopyResult {
+	f.t.Helper()
+	result, err := serde.Copy(context.Background(), f.subjects(0), target, false)
+	if err != nil || len(result.Problems) > 0 {
+		f.t.Fatalf("the copy returned %+v and error %v, want it complete", result, err)
+	}
+	return result
+}
+
+func TestCopyLeavesTheSettingsOfOtherSubjectsAlone(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	source.run(step{"POST root /subjects/a/versions", `{"schema":"\"int\""}`, 200, ""}, step{"PUT root /mode", `{"mode":"READONLY"}`, 200, ""})
+	target.run(step{"POST root /subjects/own/versions", `{"schema":"\"int\""}`, 200, ""}, step{"PUT root /config", `{"compatibility":"FULL"}`, 200, ""})
+	source.copyTo(target.subjects(-1))
+	target.run(
+		step{"GET root /config/own?defaultToGlobal=true", "", 200, "FULL"},
+		step{"GET root /mode/own?defaultToGlobal=true", "", 200, "READWRITE"},
+		step{"GET root /config/a?defaultToGlobal=true", "", 200, "BACKWARD"},
+		step{"GET root /mode/a?defaultToGlobal=true", "", 200, "READONLY"},
+	)
+	source.copyTo(target.subjects(0))
+	source.run(step{"PUT root /mode", `{"mode":"READWRITE"}`, 200, ""}, step{"PUT root /config/own", `{"alias":"a"}`, 200, ""})
+	if result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(-1), false); err != nil || len(result.Problems) != 1 {
+		t.Errorf("the copy returned %+v and error %v, want a problem with the alias", result, err)
+	}
+	target.run(step{"GET root /config/own", "", 404, ""}, step{"GET root /mode/a?defaultToGlobal=true", "", 200, "READWRITE"})
+}
+
+func TestCopyNeedsNoAccessToGlobalSettings(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	source.run(step{"POST root /subjects/a/versions", `{"schema":"\"int\""}`, 200, ""}, step{"PUT root /config/:.__GLOBAL:", `{"compatibility":"FULL"}`, 200, ""})
+	result := source.copyTo(serde.NewSubjects(func(_ context.Context, method, path, body string) (int, string, error) {
+		if strings.Contains(path, "__GLOBAL") {
+			return http.StatusForbidden, `{"error_code":40301,"message":"denied"}`, nil
+		}
+		status, response := send(t, target.url, method+" root "+path, body)
+		return status, response, nil
+	}))
+	if !strings.Contains(fmt.Sprint(result), "DESCRIBE") {
+		t.Errorf("the copy returned %+v, want it to name the permission", result)
+	}
+	target.run(step{"GET root /config/a?defaultToGlobal=true", "", 200, "FULL"})
+}
+
+func TestCopyReportsAVersionThatOnlyTheTargetHas(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	first := step{"POST root /subjects/a/versions", `{"schema":"\"int\""}`, 200, ""}
+	source.run(first)
+	target.run(first, step{"POST root /subjects/a/versions", `{"schema":"\"long\""}`, 200, ""})
+	if result, err := serde.Copy(t.Context(), source.subjects(0), target.subjects(0), false); err != nil || !strings.Contains(fmt.Sprint(result.Problems), "version 2 of a") {
+		t.Errorf("the copy returned %+v and error %v, want a problem with version 2", result, err)
+	}
+	target.run(step{"DELETE root /subjects/a/versions/2", "", 200, ""})
+	source.copyTo(target.subjects(0))
+}
+
+func TestCopyDeletesAtAReadOnlyTarget(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	readOnly := step{"PUT root /mode", `{"mode":"READONLY"}`, 200, ""}
+	source.run(step{"POST root /subjects/a/versions", `{"schema":"\"int\""}`, 200, ""}, readOnly)
+	source.copyTo(target.subjects(-1))
+	source.run(step{"PUT root /mode", `{"mode":"READWRITE"}`, 200, ""}, step{"DELETE root /subjects/a", "", 200, ""}, readOnly)
+	source.copyTo(target.subjects(-1))
+	target.run(step{"GET root /subjects/a/versions", "", 404, ""}, step{"GET root /mode/a?defaultToGlobal=true", "", 200, "READONLY"})
 }
