@@ -354,12 +354,13 @@ func (d *Director) replaceMoment(now time.Duration) {
 	}
 }
 
-// addKillAfterOutput adds a second kill to one before a commit, if the service commits no offsets. Its
-// commit is then whatever it does after a send, such as marking the rows of an outbox. The first kill
-// loses the output, and the second falls between the output and that step.
+// addKillAfterOutput adds a second kill to one before a commit. A service may also commit in a way that
+// Kafka doesn't see, such as by marking the rows of an outbox, so that kill directly follows a send. A
+// generated plan, whose faults name no service, has it only for a service that commits no offsets.
 func (d *Director) addKillAfterOutput(s *service) {
 	a := d.current
-	if a.planned == chaos.BeforeCommit && a.Kind == chaos.AimedKill && (a.Moment == chaos.WhileProducing || !s.seen[traffic.Fetched] && s.seen[traffic.Producing]) {
+	commitsNothing := a.Moment == chaos.WhileProducing || !s.seen[traffic.Fetched]
+	if a.planned == chaos.BeforeCommit && a.Kind == chaos.AimedKill && s.seen[traffic.Producing] && (commitsNothing || a.Service != "") {
 		d.pending = slices.Concat([]chaos.AimedFault{{Moment: afterOutput, Kind: a.Kind, For: a.For, Service: s.name}}, d.pending)
 	}
 }
