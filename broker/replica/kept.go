@@ -150,7 +150,7 @@ func (o *opener) keepLog() error {
 	defer m.kept.setClosing(&o.location, false)
 	if o.log == nil {
 		if owner, _, err := readOwner(m.cfg.Disk, o.dir, o.topicID); err != nil || owner != o.topicID {
-			return o.removeClosed(false)
+			return o.removeUnopened()
 		}
 		return m.keepUnopened(o.key(), o.dataDir, o.dir)
 	}

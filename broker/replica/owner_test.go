@@ -135,7 +135,7 @@ func TestOnlyReplicaWithUnknownTopicIsKeptOffline(t *testing.T) {
 
 // A log that stays under its partition's name is not reported to the operator, and takes disk space.
 func TestRemovedReplicaWithUnknownTopicIsSetAside(t *testing.T) {
-	for what, content := range map[string][]byte{"missing": nil, "empty": {}} {
+	for what, content := range map[string][]byte{"missing": nil, "empty": {}, "kept": nil} {
 		t.Run(what, func(t *testing.T) {
 			testCluster(t, 1, func(c *cluster) {
 				c.create(topicID, 1)
@@ -146,7 +146,11 @@ func TestRemovedReplicaWithUnknownTopicIsSetAside(t *testing.T) {
 				c.nodes[1].start()
 				time.Sleep(time.Minute)
 				c.nodes[1].wantEntries("data/t-0", "data")
-				c.delete(topicID)
+				if what == "kept" {
+					c.deleteAndKeep(topicID)
+				} else {
+					c.delete(topicID)
+				}
 				c.settle()
 				c.nodes[1].wantEntries("data/t-0.ID-stray", "data")
 			})
