@@ -49,9 +49,6 @@ func (b *Broker) watchVitals() {
 		if b.replicas != nil && !slices.Equal(before.Demoted, now.Demoted) {
 			b.replicas.SetDemoted(now.Demoted)
 		}
-		if now.AloneFor > 0 {
-			b.endWaitingWrites(now.AloneFor)
-		}
 		switch was, reason := dismissal(before), dismissal(now); {
 		case was == nil && reason != nil:
 			b.loggers.Logger("server").Warn("disconnecting clients, so that they use other nodes", "reason", reason)
@@ -133,19 +130,15 @@ func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
 	h.Handler.Handle(ctx, c)
 }
 
-// The bounds of a connection's age in reconnectInterval. The upper one exceeds librdkafka's longest backoff.
+// The bounds of a connection's age in mustReconnect. The upper one exceeds librdkafka's longest backoff.
 const reconnectMin, reconnectMax = time.Second, 15 * time.Second
-
-func reconnectInterval(aloneFor time.Duration) time.Duration {
-	return min(max(aloneFor/4, reconnectMin), reconnectMax)
-}
 
 // mustReconnect reports whether a node that is alone, but not isolated, closes a request's connection.
 // Its zone may be the last that runs, so it keeps serving. But it may also be cut off, and only
 // clients can find that out: they refresh their metadata when they lose a connection. They may request
 // it from this node, so this is repeated at growing intervals.
 func mustReconnect(aloneFor time.Duration, c *server.Call) bool {
-	due := c.ConnectionAge() > reconnectInterval(aloneFor)
+	due := c.ConnectionAge() > min(max(aloneFor/4, reconnectMin), reconnectMax)
 	switch req := c.Request.(type) {
 	case *kmsg.ProduceRequest:
 		return due && req.Acks != 0 // Such a request would not be retried.
@@ -153,17 +146,6 @@ func mustReconnect(aloneFor time.Duration, c *server.Call) bool {
 		return due
 	}
 	return false
-}
-
-// endWaitingWrites applies mustReconnect to the connections that are held up by a write, which probably waits
-// for followers that this node can't reach. A write that replicates completes before it is affected.
-func (b *Broker) endWaitingWrites(aloneFor time.Duration) {
-	for _, s := range b.servers {
-		s.DisconnectWaiting(errIsolated, func(req kmsg.Request, waited, age time.Duration) bool {
-			produce, ok := req.(*kmsg.ProduceRequest)
-			return ok && produce.Acks != 0 && waited > reconnectMin && age > reconnectInterval(aloneFor)
-		})
-	}
 }
 
 // stillServes reports whether a node that sends its clients away handles a request.

@@ -22,7 +22,6 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/broker/record"
 	"odradek/broker/server"
 	"odradek/broker/wire"
 	"odradek/internal/base/testutil"
@@ -383,35 +382,6 @@ func TestControllerYieldsForBrokersWithoutAReachableAddress(t *testing.T) {
 			}
 		}
 	}, nil, nil, nil, broker(4), broker(5), broker(6))
-}
-
-func TestZoneThatIsCutOffEndsOnlyTheWritesThatCannotReplicate(t *testing.T) {
-	withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
-		defer c.block(nil, nil)
-		create(t.Context(), t, c.client(), "t", []int32{4, 5, 1})
-		create(t.Context(), t, c.client(), "local", []int32{4, 5})
-		time.Sleep(5 * time.Second)
-		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 != (to >= "node4") })
-		builder := record.NewBuilder()
-		builder.Append(record.Record{Timestamp: time.Now().UnixMilli()})
-		batch, err := builder.Build()
-		testutil.Must(t, err)
-		for _, topic := range []string{"t", "local"} {
-			conn, err := wire.Dial(t.Context(), c.network, "node4:9092", "app")
-			testutil.Must(t, err)
-			defer conn.Close()
-			start := time.Now()
-			resp, err := conn.Do(t.Context(), &kmsg.ProduceRequest{Version: 9, Acks: -1, TimeoutMillis: 30000, Topics: []kmsg.ProduceRequestTopic{{
-				Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}},
-			}}})
-			if topic == "t" && (err == nil || time.Since(start) > reconnectMax) {
-				t.Errorf("got the error %v after %v, want a closed connection within %v", err, time.Since(start), reconnectMax)
-			}
-			if topic == "local" && (err != nil || resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode != 0) {
-				t.Errorf("got %+v and the error %v for a write within the zone, want success", resp, err)
-			}
-		}
-	})
 }
 
 func TestZoneThatIsCutOffMakesItsClientsReconnect(t *testing.T) {

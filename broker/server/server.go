@@ -4,15 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"maps"
 	"math"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/env"
 	"odradek/broker/internal/budget"
@@ -204,23 +200,6 @@ func (s *Server) Disconnect(reason error) {
 	defer s.mu.Unlock()
 	for c := range s.conns {
 		go c.close(reason)
-	}
-}
-
-// DisconnectWaiting closes each connection whose oldest request is incomplete and selected. Call.Disconnect
-// can't do that, because it waits for earlier requests. selects receives how long the request has waited and
-// the connection has been open. It must not block, or use the request's bytes.
-func (s *Server) DisconnectWaiting(reason error, selects func(req kmsg.Request, waited, age time.Duration) bool) {
-	s.mu.Lock()
-	conns := slices.Collect(maps.Keys(s.conns))
-	s.mu.Unlock()
-	now := clock()
-	for _, c := range conns {
-		c.mu.Lock()
-		if call := c.queue.head; call != nil && !call.completed && selects(call.Request, now-call.startedAt, now-c.openedAt) {
-			go c.close(reason)
-		}
-		c.mu.Unlock()
 	}
 }
 
