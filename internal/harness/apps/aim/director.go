@@ -354,26 +354,34 @@ func (d *Director) replaceMoment(now time.Duration) {
 	}
 }
 
-// addKillAfterOutput adds a second kill to one before a commit. A service may also commit in a way that
-// Kafka doesn't see, such as by marking the rows of an outbox, so that kill directly follows a send. A
-// generated plan, whose faults name no service, has it only for a service that commits no offsets.
-func (d *Director) addKillAfterOutput(s *service) {
+// addKillsAroundOutput adds to a kill before a commit one that loses a send, and one that follows a send. A
+// service may also commit in a way that Kafka doesn't see, such as by marking the rows of an outbox. A
+// generated plan, whose faults name no service, has them only for a service that commits no offsets.
+func (d *Director) addKillsAroundOutput(s *service) {
 	a := d.current
-	commitsNothing := a.Moment == chaos.WhileProducing || !s.seen[traffic.Fetched]
-	if a.planned == chaos.BeforeCommit && a.Kind == chaos.AimedKill && s.seen[traffic.Producing] && (commitsNothing || a.Service != "") {
-		d.pending = slices.Concat([]chaos.AimedFault{{Moment: afterOutput, Kind: a.Kind, For: a.For, Service: s.name}}, d.pending)
+	if a.planned != chaos.BeforeCommit || a.Kind != chaos.AimedKill || !s.seen[traffic.Producing] {
+		return
+	}
+	kill := func(m chaos.Moment) chaos.AimedFault {
+		return chaos.AimedFault{Moment: m, Kind: a.Kind, For: a.For, Service: s.name}
+	}
+	switch {
+	case a.Moment == chaos.WhileProducing || !s.seen[traffic.Fetched]: // The current kill loses a send.
+		d.pending = slices.Insert(slices.Clone(d.pending), 0, kill(afterOutput))
+	case a.Service != "":
+		d.pending = slices.Insert(slices.Clone(d.pending), 0, kill(chaos.WhileProducing), kill(afterOutput))
 	}
 }
 
 // arm schedules the inputs that lead to the moment of the current fault.
 func (d *Director) arm(s *service, from time.Duration) {
-	d.addKillAfterOutput(s)
+	d.addKillsAroundOutput(s)
 	a := d.current
 	weights := 1 + weight(a.AimedFault) // some records follow the last fault
 	for _, f := range d.pending {
 		if d.serviceFor(f) != nil || from < d.firstWork()+cycleTime {
 			weights += weight(f)
-		} else if f.Moment == chaos.BeforeCommit && s.seen[traffic.Producing] { // see replaceMoment and addKillAfterOutput
+		} else if f.Moment == chaos.BeforeCommit && s.seen[traffic.Producing] { // see replaceMoment and addKillsAroundOutput
 			weights += weight(chaos.AimedFault{Moment: chaos.WhileProducing}) + weight(chaos.AimedFault{Moment: afterOutput})
 		}
 	}

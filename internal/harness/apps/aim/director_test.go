@@ -185,12 +185,12 @@ func TestProgramWithoutCommitsIsKilledWhileProducing(t *testing.T) {
 }
 
 // One process may both consume, and relay an outbox.
-func TestConsumerThatProducesIsAlsoKilledAfterItsOutput(t *testing.T) {
+func TestConsumerThatProducesIsAlsoKilledAroundItsOutput(t *testing.T) {
 	plan := newPlan(1)
 	plan.App.AimedFaults = []chaos.AimedFault{{Moment: chaos.BeforeCommit, Kind: chaos.AimedKill, For: chaos.Duration(time.Second), Service: plan.App.AllServices()[0].Name}}
 	m := newModel(plan)
-	if m.run(t); len(m.kills) != 2 || !slices.Equal(m.unanswered, []traffic.EventKind{traffic.Producing}) {
-		t.Errorf("got the kills %+v and lost responses to %v, want a second kill that loses the response to a send: %q", m.kills, m.unanswered, m.notes)
+	if m.run(t); len(m.kills) != 3 || !slices.Equal(m.unanswered, []traffic.EventKind{traffic.Producing}) {
+		t.Errorf("got the kills %+v and lost responses to %v, want three, of which one loses the response to a send: %q", m.kills, m.unanswered, m.notes)
 	}
 }
 

@@ -16,8 +16,8 @@ var killBeforeCommit = chaos.AimedFault{Moment: chaos.BeforeCommit, Kind: chaos.
 func TestIncidentWaitsForARareCommit(t *testing.T) {
 	m := newIncident(killBeforeCommit)
 	m.commitInterval = 5 * time.Minute
-	if faults := m.run(t); len(faults) != 2 || faults[0].From < m.commitInterval {
-		t.Errorf("got the faults %v, want a kill at a commit, and one after a send", faults)
+	if faults := m.run(t); len(m.kills) != 3 || faults[0].From < m.commitInterval {
+		t.Errorf("got the faults %v, want a kill at a commit, and two around a send", faults)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // afterOutput is the moment at which an output takes effect, and its response never arrives. No plan
-// names it; see addKillAfterOutput.
+// names it; see addKillsAroundOutput.
 const afterOutput chaos.Moment = "after-output"
 
 // moments holds the event that shows each moment, and the delay from there to a fault of the instance.
