@@ -24,7 +24,7 @@ func TestClusterProgressesWithOneNodeBroken(t *testing.T) {
 				t.Skip("one is enough with -short")
 			}
 			plan := smallPlan(chaos.Fault{At: seconds(7), Kind: c.kind, Target: chaos.Node(1), Stays: true, Params: chaos.Params{Clients: c.clients}})
-			plan.Phases.Heal, plan.Phases.Read = seconds(8), seconds(10) // the reader also tries the broken node, a while each time
+			plan.Phases.Heal, plan.Phases.Read = seconds(8), seconds(16) // Each of the reader's three clients may dial the broken node for 4 s.
 			o := observe(t, plan)
 			o.at(plan.Phases.End().D().Seconds()-0.1, func() {
 				if o.brokers[0].Running() != c.runs {
