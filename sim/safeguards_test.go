@@ -284,7 +284,7 @@ func TestWritesResumeAfterElectionsWhileNewConnectionsFail(t *testing.T) {
 	for i, node := range []int{2, 1, 3} {
 		plan.Schedule = append(plan.Schedule, chaos.Fault{At: seconds(float64(20 + 2*i)), Kind: chaos.HandOver, Target: chaos.Node(node)})
 	}
-	o := observe(t, plan)
+	o := observe(t, withoutAcks1(plan)) // A leader keeps a partition whose acks=1 records no follower can copy.
 	o.pass()
 	gaps, limit := o.writeGaps(), 10*time.Second+clearlyLonger
 	if slices.Max(gaps) > limit {
