@@ -91,26 +91,33 @@ func TestTokensAreNotCalledInvalidWhileTheProviderIsDown(t *testing.T) {
 	})
 }
 
+// startLogins starts 20 logins with tokens of each signer. Those of the first must succeed, and the others
+// must be rejected finally.
+func startLogins(t *testing.T, c *checker, published, stranger signer) *sync.WaitGroup {
+	logins := new(sync.WaitGroup)
+	for range 20 {
+		valid, invalid := published.token(nil), stranger.token(nil)
+		logins.Go(func() {
+			if _, err := c.Check(valid); err != nil {
+				t.Errorf("a token of a newly published key got error %v", err)
+			}
+		})
+		logins.Go(func() {
+			if _, err := c.Check(invalid); err == nil || errors.Is(err, sasl.ErrUnverifiable) {
+				t.Errorf("a token of an unpublished key got error %v, want a rejection", err)
+			}
+		})
+	}
+	return logins
+}
+
 func TestUnknownKeysWaitForTheNextPermittedReload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		known, published, unknown := newSigner(t, "1"), newSigner(t, "2"), newSigner(t, "3")
 		c, provider := startWithProvider(t)
 		provider.serve(set(known), retryMin)
 		provider.serve(set(known, published), 0)
-		var logins sync.WaitGroup
-		for range 20 {
-			valid, invalid := published.token(nil), unknown.token(nil)
-			logins.Go(func() {
-				if _, err := c.Check(valid); err != nil {
-					t.Errorf("a token of a newly published key got error %v", err)
-				}
-			})
-			logins.Go(func() {
-				if _, err := c.Check(invalid); err == nil || errors.Is(err, sasl.ErrUnverifiable) {
-					t.Errorf("a token of an unknown key got error %v, want a rejection", err)
-				}
-			})
-		}
+		logins := startLogins(t, c, published, unknown)
 		logins.Wait()
 		if provider.requests != 1 {
 			t.Errorf("the provider got %d requests, want 1", provider.requests)
@@ -124,20 +131,7 @@ func TestKeyReplacedUnderTheSameIDIsReloaded(t *testing.T) {
 		c, provider := startWithProvider(t)
 		provider.serve(set(old, kept), retryMin)
 		provider.serve(set(replacement, kept), 0)
-		var logins sync.WaitGroup
-		for range 20 {
-			valid, invalid := replacement.token(nil), stranger.token(nil)
-			logins.Go(func() {
-				if _, err := c.Check(valid); err != nil {
-					t.Errorf("a token of the replacement got error %v", err)
-				}
-			})
-			logins.Go(func() {
-				if _, err := c.Check(invalid); err == nil || errors.Is(err, sasl.ErrUnverifiable) {
-					t.Errorf("a bad signature got error %v, want a rejection", err)
-				}
-			})
-		}
+		logins := startLogins(t, c, replacement, stranger)
 		synctest.Wait()
 		start := time.Now()
 		if _, err := c.Check(kept.token(nil)); err != nil || time.Since(start) > 0 {
