@@ -72,7 +72,7 @@ type Machine struct {
 	// kept holds the offsets of deleted topics. keptDue is when settleKept must run, or zero.
 	kept    map[metadata.UUID]map[groupPartition]offset
 	keptDue time.Time
-	// orphansLeft means that an attempt to remove orphans has failed, and is repeated at keptDue.
+	// orphansLeft means that there are orphans, which are removed at keptDue.
 	orphansLeft bool
 	// renames holds the last rename of each topic that the machine has seen.
 	renames map[metadata.UUID]*rename

@@ -34,6 +34,9 @@ func (m *Machine) Commit(to coord.Caller, req *kmsg.OffsetCommitRequest, now tim
 		topicResp := kmsg.NewOffsetCommitResponseTopic()
 		topicResp.Topic, topicResp.TopicID = topic.Topic, topic.TopicID
 		for _, part := range topic.Partitions {
+			if err := m.checkInherited(g, topic.Topic, part.Partition); err != nil {
+				return coord.Effects{Prompt: []coord.Reply{{To: to, Response: CommitResponse(req, err)}}}
+			}
 			one := kmsg.NewOffsetCommitResponseTopicPartition()
 			one.Partition = part.Partition
 			o := offset{topicID: topic.TopicID, offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli(), expiresMs: expires}
@@ -119,10 +122,7 @@ func (m *Machine) Fetch(to coord.Caller, req kmsg.OffsetFetchRequestGroup) coord
 	resp := kmsg.NewOffsetFetchResponseGroup()
 	resp.Group = req.Group
 	g := m.groups[req.Group]
-	if err := cmp.Or(g.checkFetch(req), m.checkRestored(req.Group)); err != nil {
-		resp.ErrorCode = err.Code
-		return coord.Effects{Prompt: []coord.Reply{{To: to, Response: resp}}}
-	}
+	err := cmp.Or(g.checkFetch(req), m.checkRestored(req.Group))
 	if g == nil {
 		g = newGroup(req.Group)
 	}
@@ -136,6 +136,15 @@ func (m *Machine) Fetch(to coord.Caller, req kmsg.OffsetFetchRequestGroup) coord
 			topic.Partitions = append(topic.Partitions, g.fetchResult(requested.Topic, index))
 		}
 		resp.Topics = append(resp.Topics, topic)
+	}
+	for _, topic := range resp.Topics {
+		for _, part := range topic.Partitions {
+			err = cmp.Or(err, m.checkInherited(g, topic.Topic, part.Partition))
+		}
+	}
+	if err != nil {
+		resp.ErrorCode, resp.Topics = err.Code, nil
+		return coord.Effects{Prompt: []coord.Reply{{To: to, Response: resp}}}
 	}
 	m.checkFetched(resp, false)
 	return coord.Effects{Replies: []coord.Reply{{To: to, Response: resp}}}

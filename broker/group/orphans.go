@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
 	"odradek/internal/protocol/kept"
@@ -28,6 +30,26 @@ func (m *Machine) TopicsCreated(names []string, now time.Time) coord.Effects {
 		return coord.Effects{}
 	}
 	return m.removeOrphans(names, nil, now)
+}
+
+// checkInherited returns a retriable error if a group's offset in a partition belongs to another topic
+// of that name, and schedules its removal. Requests can see a topic before the machine is told of it. A
+// fetch would then return that offset, and a commit would replace it before it is copied.
+func (m *Machine) checkInherited(g *group, name string, index int32) *kerr.Error {
+	if g == nil || !g.offsets[name][index].hasTopicID() {
+		return nil
+	}
+	img, id := m.cfg.Image(), g.offsets[name][index].topicID
+	if topic := img.Topic(name); topic == nil || topic.ID == id {
+		return nil
+	}
+	if r := m.renames[id]; r != nil && r.done && awaitsRename(img, id, name) {
+		return nil // It was committed after vacateNames, which does not run twice.
+	}
+	if !m.orphansLeft {
+		m.orphansLeft, m.keptDue = true, time.UnixMilli(0)
+	}
+	return kerr.CoordinatorLoadInProgress
 }
 
 // offsetTopics lists the topics that have committed or pending offsets.

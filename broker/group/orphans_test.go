@@ -14,9 +14,8 @@ import (
 	"odradek/internal/protocol/kept"
 )
 
-func TestNewTopicInheritsNoOffsets(t *testing.T) {
-	const producer = 7
-	first, second := metadata.UUID{1}, metadata.UUID{2}
+// recreatedTopic returns metadata in which the topic t has the ID second, and first is kept.
+func recreatedTopic(first, second metadata.UUID) *metadata.Image {
 	img := metadata.NewImage()
 	img.Topics["t"] = &metadata.Topic{ID: second, Name: "t", Partitions: []*metadata.Partition{{}}}
 	img.TopicsByID[second] = img.Topics["t"]
@@ -25,6 +24,13 @@ func TestNewTopicInheritsNoOffsets(t *testing.T) {
 		config := r.(*metadata.ConfigRecord)
 		deletion[config.Key], img.Configs[config.Resource] = config.Value, deletion
 	}
+	return img
+}
+
+func TestNewTopicInheritsNoOffsets(t *testing.T) {
+	const producer = 7
+	first, second := metadata.UUID{1}, metadata.UUID{2}
+	img := recreatedTopic(first, second)
 	for name, event := range map[string]func(*Machine) coord.Effects{
 		"load":          func(m *Machine) coord.Effects { return m.Loaded(time.Now())[0] },
 		"creation":      func(m *Machine) coord.Effects { return m.TopicsCreated([]string{"t"}, time.Now()) },
@@ -57,6 +63,43 @@ func TestNewTopicInheritsNoOffsets(t *testing.T) {
 			}
 			if copies := m.kept[first]; len(copies) != 1 || copies[groupPartition{"old", metadata.FormatID(first), 0}].offset != 60 {
 				t.Errorf("the deleted topic keeps %v, want the offset of the group old", copies)
+			}
+		})
+	}
+}
+
+// The coordinator is told of metadata changes after the replicas, so on a slow disk much later than
+// requests can see them.
+func TestRequestsWaitForTheRemovalOfOrphans(t *testing.T) {
+	first, second := metadata.UUID{1}, metadata.UUID{2}
+	commit := func(m *Machine, id metadata.UUID) coord.Effects {
+		topic := kmsg.OffsetCommitRequestTopic{Topic: "t", TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 60}}}
+		return m.Commit(noCaller{}, &kmsg.OffsetCommitRequest{Version: 9, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{topic}}, time.Now())
+	}
+	for name, request := range map[string]func(*Machine) coord.Effects{
+		"fetch": func(m *Machine) coord.Effects {
+			return m.Fetch(noCaller{}, kmsg.OffsetFetchRequestGroup{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}})
+		},
+		"fetch all": func(m *Machine) coord.Effects { return m.Fetch(noCaller{}, kmsg.OffsetFetchRequestGroup{Group: "g"}) },
+		"commit":    func(m *Machine) coord.Effects { return commit(m, second) },
+		"commit in a transaction": func(m *Machine) coord.Effects {
+			topic := kmsg.TxnOffsetCommitRequestTopic{Topic: "t", TopicID: second, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}}
+			req := &kmsg.TxnOffsetCommitRequest{Version: 3, Group: "g", Generation: -1, Topics: []kmsg.TxnOffsetCommitRequestTopic{topic}}
+			return m.CommitInTransaction(noCaller{}, req, coord.Producer{ID: 7}, time.Now())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			img := recreatedTopic(first, second)
+			m := New(&Config{Image: func() *metadata.Image { return img }})
+			testutil.Must(t, m.Replay(commit(m, first).Records[0]))
+			if e := request(m); len(e.Prompt) == 0 {
+				t.Fatalf("the request was served with the deleted topic's offset in place: %+v", e)
+			}
+			for _, r := range m.Tick(time.Now())[0].Records {
+				testutil.Must(t, m.Replay(r))
+			}
+			if e := request(m); len(e.Prompt) > 0 || len(m.kept[first]) != 1 {
+				t.Errorf("after a tick, the request gets %+v and the deleted topic keeps %v", e.Prompt, m.kept[first])
 			}
 		})
 	}

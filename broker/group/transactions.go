@@ -125,6 +125,9 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 		topicResp := kmsg.NewTxnOffsetCommitResponseTopic()
 		topicResp.Topic, topicResp.TopicID = topic.Topic, topic.TopicID
 		for _, part := range topic.Partitions {
+			if err := m.checkInherited(m.groups[req.Group], topic.Topic, part.Partition); err != nil {
+				return coord.Effects{Prompt: []coord.Reply{{To: to, Response: TxnCommitResponse(req, err)}}}
+			}
 			one := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			one.Partition = part.Partition
 			o := offset{topicID: topic.TopicID, offset: part.Offset, leaderEpoch: part.LeaderEpoch, committedMs: now.UnixMilli(), expiresMs: -1}
