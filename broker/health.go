@@ -46,8 +46,11 @@ func (b *Broker) watchVitals() {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() { <-b.closing; cancel() }()
 	b.vitals.Run(ctx, func(before, now *vitals.State) {
-		if b.replicas != nil && !slices.Equal(before.Demoted, now.Demoted) {
-			b.replicas.SetDemoted(now.Demoted)
+		if b.replicas != nil {
+			if !slices.Equal(before.Demoted, now.Demoted) {
+				b.replicas.SetDemoted(now.Demoted)
+			}
+			b.replicas.SetCutOff(now.CutOffFrom(), health.Patience(b.node.Control.SessionTimeout))
 		}
 		switch was, reason := dismissal(before), dismissal(now); {
 		case was == nil && reason != nil:

@@ -17,11 +17,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/record"
 	"odradek/broker/server"
 	"odradek/broker/wire"
 	"odradek/internal/base/testutil"
@@ -382,6 +384,40 @@ func TestControllerYieldsForBrokersWithoutAReachableAddress(t *testing.T) {
 			}
 		}
 	}, nil, nil, nil, broker(4), broker(5), broker(6))
+}
+
+func TestZoneThatIsCutOffFailsOnlyTheWritesThatCannotCommit(t *testing.T) {
+	withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
+		defer c.block(nil, nil)
+		create(t.Context(), t, c.client(), "spread", []int32{4, 5, 1})
+		create(t.Context(), t, c.client(), "local", []int32{4, 5})
+		time.Sleep(5 * time.Second)
+		builder := record.NewBuilder()
+		builder.Append(record.Record{Timestamp: time.Now().UnixMilli()})
+		batch, err := builder.Build()
+		testutil.Must(t, err)
+		produce := func(topic string, acks int16, want error) {
+			t.Helper()
+			conn, err := wire.Dial(t.Context(), c.network, "node4:9092", "app")
+			testutil.Must(t, err)
+			defer conn.Close()
+			resp, err := conn.Do(t.Context(), &kmsg.ProduceRequest{Version: 9, Acks: acks, TimeoutMillis: 15000, Topics: []kmsg.ProduceRequestTopic{{
+				Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}},
+			}}})
+			testutil.Must(t, err)
+			result := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+			if got := kerr.ErrorForCode(result.ErrorCode); !errors.Is(got, want) {
+				t.Errorf("topic %s with acks=%d: got the error %v, want %v", topic, acks, got, want)
+			}
+		}
+
+		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 != (to >= "node4") })
+		produce("spread", -1, kerr.NotEnoughReplicasAfterAppend)
+		for _, acks := range []int16{-1, 1} {
+			produce("spread", acks, kerr.NotEnoughReplicas)
+			produce("local", acks, nil)
+		}
+	})
 }
 
 func TestZoneThatIsCutOffMakesItsClientsReconnect(t *testing.T) {

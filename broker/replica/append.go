@@ -165,6 +165,9 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend)) {
 		return kerr.NotEnoughReplicas
 	}
+	if acks != 0 && p.cannotCommit() {
+		return kerr.NotEnoughReplicas
+	}
 	return nil
 }
 

@@ -152,6 +152,9 @@ type Manager struct {
 	// image is the newest image passed to Apply.
 	image   atomic.Pointer[metadata.Image]
 	demoted atomic.Pointer[[]int32] // see SetDemoted
+	// cutOff is nil unless SetCutOff has named brokers. failingWrites is set while it visits the partitions.
+	cutOff        atomic.Pointer[cutOff]
+	failingWrites atomic.Bool
 
 	dirs       []*logDir
 	moves      *jobs

@@ -72,6 +72,14 @@ type State struct {
 	Demoted []int32
 }
 
+// CutOffFrom returns the unreachable brokers if the node is alone, and otherwise none.
+func (s *State) CutOffFrom() []int32 {
+	if s.AloneFor == 0 {
+		return nil
+	}
+	return s.Unreachable
+}
+
 // Monitor observes one node.
 type Monitor struct {
 	cfg      Config
