@@ -189,9 +189,9 @@ func TestRemovingFaultsKeepsValidityAndGuarantees(t *testing.T) {
 		p := Draw(rapid.Uint64Max(1000).Draw(t, "seed"))
 		if rapid.Bool().Draw(t, "beyond the limits") && p.Cluster.Nodes > 1 {
 			p.Schedule = append(p.Schedule,
-				Fault{At: seconds(9), For: seconds(1), Kind: PowerLoss, Target: Node(1)},
-				Fault{At: seconds(9), For: seconds(1), Kind: PowerLoss, Target: Node(2)},
-				Fault{At: seconds(9), For: seconds(1), Kind: Crash, Target: Node(2)})
+				Fault{At: p.Phases.Calm + seconds(4), For: seconds(1), Kind: PowerLoss, Target: Node(1)},
+				Fault{At: p.Phases.Calm + seconds(4), For: seconds(1), Kind: PowerLoss, Target: Node(2)},
+				Fault{At: p.Phases.Calm + seconds(4), For: seconds(1), Kind: Crash, Target: Node(2)})
 		}
 		smaller := p
 		smaller.Schedule = slices.DeleteFunc(slices.Clone(p.Schedule), func(Fault) bool { return rapid.Bool().Draw(t, "drop") })
