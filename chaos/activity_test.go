@@ -72,3 +72,28 @@ func TestPromisesCoverEverySettingOfAStep(t *testing.T) {
 		t.Error("the second incarnation does not count as compacted")
 	}
 }
+
+func TestActivitiesInterruptStarts(t *testing.T) {
+	t.Parallel()
+	type interruption struct {
+		down, kind Kind
+		full       bool
+	}
+	seen := map[interruption]bool{}
+	for seed := range seedsOf("activity", 400) {
+		s := Draw(seed).Schedule
+		for _, f := range s {
+			down := slices.IndexFunc(s, func(g Fault) bool { return g.Kind.KeepsDown() && g.Target == f.Target && g.End() == f.At })
+			if down < 0 || f.Params.Point != AnyPoint {
+				continue
+			}
+			full := slices.ContainsFunc(s, func(g Fault) bool {
+				return g.Kind == FullDisk && g.Target == f.Target && g.At <= f.At && f.End() <= g.End()
+			})
+			seen[interruption{s[down].Kind, f.Kind, full}] = true
+		}
+	}
+	if len(seen) < 3*2*2 {
+		t.Errorf("got %v, want a crash and a power loss in the start after a crash, a stop and a power loss, with and without a full disk", seen)
+	}
+}

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -33,6 +34,9 @@ func addRandomFamilies(r *rand.Rand, p *Plan) {
 	common := slices.Concat(families, sequences, []family{{kind: HandOver}, {kind: Stop}, {serial: true, generate: (*generator).handOverWithLag}})
 	for range pick(r, 0, 1, 1, 2, 2, 4) {
 		p.tryFamily(r, pick(r, pick(r, common, common, common, rareFamilies())...))
+	}
+	if r.Float64() < interruptedStartSeeds {
+		p.tryFamily(r, family{serial: true, generate: (*generator).interruptedStarts})
 	}
 }
 
@@ -93,6 +97,35 @@ func (gen *generator) duringRecovery(event []Fault) []Fault {
 		at = down.End() + millis(1)
 	}
 	return append(event, Fault{At: at, For: millis(between(gen.r, 300, 3000)), Kind: kind, Target: down.Target, Params: params})
+}
+
+const (
+	// interruptedStartSeeds is the fraction of plans that try to add interruptedStarts.
+	interruptedStartSeeds = 0.25
+	// startCallsBits is the binary logarithm of about the most disk changes that a start makes.
+	startCallsBits = 9
+)
+
+// interruptedStarts takes a node down, and then ends each of its next starts at a random change to its
+// disk, which is sometimes full. A start must not consume evidence that the next one needs.
+func (gen *generator) interruptedStarts() []Fault {
+	victim := Node(cmp.Or(gen.power, gen.lost))
+	down, interruption := []Kind{Crash, Stop}, []Kind{CrashAtPoint}
+	if gen.r.IntN(4) > 0 { // Not every plan allows a power loss.
+		down, interruption = append(down, PowerLoss, PowerLoss, PowerLoss), append(interruption, PowerAtPoint)
+	}
+	last := Fault{At: gen.at, For: millis(between(gen.r, 100, 1000)), Kind: pick(gen.r, down...), Target: victim}
+	event := []Fault{last}
+	for range between(gen.r, 1, 5) {
+		call := Params{Point: AnyPoint, Nth: 1 + gen.r.Int64N(1<<between(gen.r, startCallsBits-4, startCallsBits))}
+		last = Fault{At: last.End(), For: millis(between(gen.r, 800, 2000)), Kind: pick(gen.r, interruption...), Target: victim, Params: call}
+		event = append(event, last)
+	}
+	if gen.r.IntN(3) == 0 {
+		_, space := gen.targetAndParams(FullDisk)
+		event = append(event, Fault{At: gen.at, For: last.End() + millis(between(gen.r, 0, 2000)) - gen.at, Kind: FullDisk, Target: victim, Params: space})
+	}
+	return event
 }
 
 // decay damages old segments, and makes the scrub fast enough to find that.

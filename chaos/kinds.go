@@ -59,6 +59,9 @@ var Ops = []string{"read", "write", "sync"}
 // calls at which an update can be torn.
 var Points = []string{"create", "remove", "rename", "sync", "sync-dir", "truncate", "write"}
 
+// AnyPoint can be used instead of one of Points, and matches all of them.
+const AnyPoint = "any"
+
 // kindSpecs returns one row per kind. A row defines how the kind is applied and undone, in terms of
 // the interfaces in actions.go, its parameters and their ranges, and its effects on a node. The
 // simulator, the harness for real processes, validation and the generators all use this table.
@@ -145,7 +148,7 @@ func kindSpecs() []kindSpec {
 		{
 			kind: CrashAtPoint, on: onProcess, traits: armed | whileForming,
 			doc:    "kill the process at the nth (default: first) disk call of the type point",
-			params: []param{{name: "point", need: required, validate: oneOf(Points...)}, {name: "nth", validate: inRange[int64](1, 1<<40)}},
+			params: []param{{name: "point", need: required, validate: oneOf(append(slices.Clone(Points), AnyPoint)...)}, {name: "nth", validate: inRange[int64](1, 1<<40)}},
 			apply:  actionOf(Machines.Arm), undo: actionOf(Machines.Disarm),
 		},
 		{
@@ -156,7 +159,7 @@ func kindSpecs() []kindSpec {
 		{
 			kind: PowerAtPoint, on: onProcess, traits: armed | losesUnsyncedData,
 			doc:    "like crash-at-point, but cut the machine's power, for example between a write and its sync, or a rename and the directory's sync",
-			params: []param{{name: "point", need: required, validate: oneOf(Points...)}, {name: "nth", validate: inRange[int64](1, 1<<40)}},
+			params: []param{{name: "point", need: required, validate: oneOf(append(slices.Clone(Points), AnyPoint)...)}, {name: "nth", validate: inRange[int64](1, 1<<40)}},
 			apply:  actionOf(Machines.Arm), undo: actionOf(Machines.Disarm),
 		},
 		{

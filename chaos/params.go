@@ -19,7 +19,7 @@ type Params struct {
 	Delay          *Delay  `json:"delay,omitempty"`            // one-way, added to the link's base delay
 	BytesPerSecond int64   `json:"bytes_per_second,omitempty"` // in each direction
 	Call           int64   `json:"call,omitempty"`             // counted from 1 at the fault's start
-	Point          string  `json:"point,omitempty"`            // one of Points
+	Point          string  `json:"point,omitempty"`            // one of Points, or AnyPoint
 	Nth            int64   `json:"nth,omitempty"`              // counted from 1 at the fault's start; absent means 1
 	Factor         float64 `json:"factor,omitempty"`           // slowdown factor
 	Op             string  `json:"op,omitempty"`               // one of Ops or StoreOps, or a type of request

@@ -40,6 +40,7 @@ type trapKey struct{ fault, node int }
 var points = map[string]host.CallSet{
 	"create": host.Creates, "remove": host.Removes, "rename": host.Renames, "sync": host.Syncs, "sync-dir": host.SyncDirs,
 	"truncate": host.Truncates, "write": host.Writes,
+	chaos.AnyPoint: host.Creates | host.Removes | host.Renames | host.Syncs | host.SyncDirs | host.Truncates | host.Writes,
 }
 
 // Arm implements chaos.Machines.
