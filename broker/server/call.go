@@ -98,9 +98,13 @@ func (c *Call) Reply(response wire.Response) {
 func (c *Call) NoReply() { c.conn.complete(c, wire.Response{}, nil) }
 
 // Disconnect completes the call by closing the connection, with err as the reason. The responses to
-// earlier requests are sent first. Use it for a request that has no valid response, or for a failed
-// produce request with acks=0, whose failure cannot be reported in any other way.
-func (c *Call) Disconnect(err error) { c.conn.complete(c, wire.Response{}, err) }
+// earlier requests are sent first, and requests that are read later are discarded. Use it for a request
+// that has no valid response, or for a failed produce request with acks=0, whose failure cannot be
+// reported in any other way.
+func (c *Call) Disconnect(err error) {
+	c.conn.disconnecting.Store(true)
+	c.conn.complete(c, wire.Response{}, err)
+}
 
 // ConnectionAge returns how long the connection had been open when the request arrived.
 func (c *Call) ConnectionAge() time.Duration { return c.startedAt - c.conn.openedAt }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"odradek/broker/env"
@@ -65,6 +66,9 @@ type conn struct {
 	frames    uint64   // incremented for each frame read
 	lastCheck snapshot // state at the reaper's last check
 	closed    bool
+	// disconnecting is set once a call has requested the close. Later calls could get no response, so
+	// they are not handled: the client's retry would repeat their effect.
+	disconnecting atomic.Bool
 
 	client        clientCache
 	uncountedMute time.Duration // set by mute, until countLoad records it

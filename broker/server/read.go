@@ -149,7 +149,9 @@ func (c *conn) dispatch(frame wire.Frame) error {
 		c.recordClientSoftware(versions)
 	}
 	call := c.enqueue(header, request, frame)
-	if unsupportedVersion {
+	if c.disconnecting.Load() {
+		call.NoReply()
+	} else if unsupportedVersion {
 		call.Reply(c.server.config.Versions.UnsupportedApiVersions(header))
 	} else if c.early {
 		c.replyEarly(call)

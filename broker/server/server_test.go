@@ -73,6 +73,26 @@ func TestDisconnectFollowsEarlierResponses(t *testing.T) {
 	c.expectClosed()
 }
 
+func TestRequestsAfterDisconnectAreNotHandled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		calls := make(chan *Call, 3)
+		_, network := start(t, Config{Handler: handlerFunc(func(_ context.Context, call *Call) { calls <- call })})
+		c := dial(t, network)
+		c.send(slices.Concat(heartbeat(0), heartbeat(1)))
+		first, second := <-calls, <-calls
+		second.Disconnect(errors.New("use another node"))
+		c.send(heartbeat(2))
+		synctest.Wait()
+		if len(calls) > 0 {
+			t.Error("a request was handled although its response could not be sent")
+			(<-calls).NoReply()
+		}
+		first.Reply(empty(first))
+		c.expect(0)
+		c.expectClosed()
+	})
+}
+
 func TestCompletingCallTwicePanics(t *testing.T) {
 	result := make(chan any, 1)
 	_, network := start(t, Config{Handler: handlerFunc(func(_ context.Context, call *Call) {
