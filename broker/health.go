@@ -13,6 +13,7 @@ import (
 
 	"odradek/broker/internal/vitals"
 	"odradek/broker/metrics"
+	"odradek/broker/replica"
 	"odradek/broker/server"
 	"odradek/internal/protocol/health"
 )
@@ -117,7 +118,8 @@ func dismissal(s *vitals.State) error {
 // would request metadata from this node, which still names itself as the leader.
 type dismissingHandler struct {
 	server.Handler
-	vitals *vitals.Monitor
+	vitals   *vitals.Monitor
+	replicas *replica.Manager
 }
 
 func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
@@ -126,7 +128,7 @@ func (h dismissingHandler) Handle(ctx context.Context, c *server.Call) {
 		dismiss(c, reason)
 		return
 	}
-	if s.AloneFor > 0 && mustReconnect(s.AloneFor, c) {
+	if s.AloneFor > 0 && h.mustReconnect(s.AloneFor, c) {
 		c.Disconnect(errIsolated)
 		return
 	}
@@ -140,15 +142,32 @@ const reconnectMin, reconnectMax = time.Second, 15 * time.Second
 // Its zone may be the last that runs, so it keeps serving. But it may also be cut off, and only
 // clients can find that out: they refresh their metadata when they lose a connection. They may request
 // it from this node, so this is repeated at growing intervals.
-func mustReconnect(aloneFor time.Duration, c *server.Call) bool {
+func (h dismissingHandler) mustReconnect(aloneFor time.Duration, c *server.Call) bool {
 	due := c.ConnectionAge() > min(max(aloneFor/4, reconnectMin), reconnectMax)
 	switch req := c.Request.(type) {
 	case *kmsg.ProduceRequest:
-		return due && req.Acks != 0 // Such a request would not be retried.
+		return due && req.Acks != 0 && !h.canCommit(req) // A request with acks=0 would not be retried.
 	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
 		return due
 	}
 	return false
+}
+
+// canCommit reports whether all partitions of a request can commit. Their in-sync replicas are then all on
+// this side of the cut, so no other leader is elected.
+func (h dismissingHandler) canCommit(req *kmsg.ProduceRequest) bool {
+	for _, topic := range req.Topics {
+		for _, part := range topic.Partitions {
+			p, err := h.replicas.PartitionByName(topic.Topic, part.Partition)
+			if req.Version >= 13 {
+				p, err = h.replicas.Partition(topic.TopicID, part.Partition)
+			}
+			if err != nil || !p.CanCommit() {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // stillServes reports whether a node that sends its clients away handles a request.

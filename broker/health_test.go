@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -16,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
@@ -396,27 +397,33 @@ func TestZoneThatIsCutOffFailsOnlyTheWritesThatCannotCommit(t *testing.T) {
 		builder.Append(record.Record{Timestamp: time.Now().UnixMilli()})
 		batch, err := builder.Build()
 		testutil.Must(t, err)
-		produce := func(topic string, acks int16, want error) {
-			t.Helper()
+		dial := func() *wire.Conn {
 			conn, err := wire.Dial(t.Context(), c.network, "node4:9092", "app")
 			testutil.Must(t, err)
-			defer conn.Close()
+			t.Cleanup(func() { conn.Close() })
+			return conn
+		}
+		produce := func(conn *wire.Conn, topic string, acks int16, want error) {
+			t.Helper()
 			resp, err := conn.Do(t.Context(), &kmsg.ProduceRequest{Version: 9, Acks: acks, TimeoutMillis: 15000, Topics: []kmsg.ProduceRequestTopic{{
 				Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}},
 			}}})
-			testutil.Must(t, err)
-			result := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
-			if got := kerr.ErrorForCode(result.ErrorCode); !errors.Is(got, want) {
-				t.Errorf("topic %s with acks=%d: got the error %v, want %v", topic, acks, got, want)
+			if err == nil {
+				err = kerr.ErrorForCode(resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode)
+			}
+			if !errors.Is(err, want) {
+				t.Errorf("topic %s with acks=%d: got the error %v, want %v", topic, acks, err, want)
 			}
 		}
 
 		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 != (to >= "node4") })
-		produce("spread", -1, kerr.NotEnoughReplicasAfterAppend)
+		old := dial()
+		produce(old, "spread", -1, kerr.NotEnoughReplicasAfterAppend)
 		for _, acks := range []int16{-1, 1} {
-			produce("spread", acks, kerr.NotEnoughReplicas)
-			produce("local", acks, nil)
+			produce(dial(), "spread", acks, kerr.NotEnoughReplicas)
+			produce(old, "local", acks, nil)
 		}
+		produce(old, "spread", -1, io.EOF) // so that the producer refreshes its metadata
 	})
 }
 

@@ -165,7 +165,7 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend)) {
 		return kerr.NotEnoughReplicas
 	}
-	if acks != 0 && p.cannotCommit() {
+	if acks != 0 && p.isStuck() {
 		return kerr.NotEnoughReplicas
 	}
 	return nil

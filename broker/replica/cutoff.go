@@ -40,16 +40,22 @@ func (m *Manager) SetCutOff(brokers []int32, patience time.Duration) {
 
 // failStuckWrites ends the appends that wait for the high watermark in vain. p.mu is held.
 func (p *Partition) failStuckWrites() {
-	if p.lead != nil && p.cannotCommit() {
+	if p.lead != nil && p.isStuck() {
 		fail := func(a *PendingAppend) { p.complete(a, kerr.NotEnoughReplicasAfterAppend) }
 		p.uncommitted.releaseAll(fail)
 		p.unconfirmed.releaseAll(fail)
 	}
 }
 
-// cannotCommit reports whether the high watermark is stuck for as long as the node is cut off. p.mu is
+// CanCommit reports whether this node leads the partition, and is not cut off from a replica that it needs.
+func (p *Partition) CanCommit() (ok bool) {
+	p.update(func() { ok = p.lead != nil && !p.isStuck() })
+	return ok
+}
+
+// isStuck reports whether the high watermark is stuck for as long as the node is cut off. p.mu is
 // held and this node is the leader.
-func (p *Partition) cannotCommit() bool {
+func (p *Partition) isStuck() bool {
 	cut := p.manager.cutOff.Load()
 	if cut == nil {
 		return false
