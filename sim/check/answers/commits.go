@@ -243,6 +243,9 @@ func (c *commits) onOffsetFetchResponse(e *requests.Exchange, resp *kmsg.OffsetF
 // compare checks an offset that OffsetFetch returned. Some client must have committed that offset,
 // and the commit must not be known to have been overwritten before the request was sent.
 func (c *commits) compare(e *requests.Exchange, at position, offset int64, stable bool) {
+	if offset == deletedOffset && c.mayLack(e, at.partitionID) {
+		return // Nor does it show that a deletion of the offset has taken effect.
+	}
 	var last *commit // the latest commit that is known to have taken effect
 	for _, one := range c.of[at] {
 		if made := one.effectiveAt(stable); made > 0 && made < e.Sent && (last == nil || one.sent > last.sent) {
@@ -256,7 +259,7 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 		c.expiry.offsetFound(e, at)
 	}
 	switch {
-	case len(possible) == 0 && (last == nil || offset == deletedOffset && c.mayLack(e, at.partitionID)):
+	case len(possible) == 0 && last == nil:
 		return
 	case len(possible) == 0 && last.offset == deletedOffset && c.isStartOfRestored(at.partitionID, offset):
 		c.of[at] = append(c.of[at], &commit{offset: offset, sent: e.Sent, done: e.Answered})
