@@ -197,8 +197,13 @@ func (gen *generator) deleteSegments() []Fault {
 	return gen.outage(DeleteSegments, Params{Segments: segmentChoices[gen.r.IntN(len(segmentChoices))]}, gen.lost)
 }
 
+// cloneNode spares an only voter. Its copy is a separate cluster, in which nothing tells it to stop.
 func (gen *generator) cloneNode() []Fault {
-	return []Fault{{At: gen.at, For: gen.cluster.takeoverTime(Clone), Kind: Clone, Target: Node(between(gen.r, 1, gen.cluster.Nodes))}}
+	node := between(gen.r, 1, gen.cluster.Nodes)
+	if gen.cluster.Quorum.Single {
+		node = max(node, 2)
+	}
+	return []Fault{{At: gen.at, For: gen.cluster.takeoverTime(Clone), Kind: Clone, Target: Node(node)}}
 }
 
 // replaceHung replaces a hung node with a new process, and restarts the new process at about the

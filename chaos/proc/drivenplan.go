@@ -28,7 +28,7 @@ func ForDriver(plan chaos.Plan, d *driver.Driver) chaos.Plan {
 	}, drivenKinds(d))
 }
 
-// CheckForDriver returns an error if a plan has a fault or a group that a driver does not support.
+// CheckForDriver returns an error if a plan has a fault, a group or a step that a driver does not support.
 func CheckForDriver(plan chaos.Plan, d *driver.Driver) error {
 	for _, f := range plan.Schedule {
 		if kinds := drivenKinds(d); !slices.Contains(kinds, f.Kind) || f.After != (chaos.Trigger{}) {
@@ -46,6 +46,15 @@ func CheckForDriver(plan chaos.Plan, d *driver.Driver) error {
 	}
 	for _, c := range plan.Copiers {
 		needs[c.Protocol+"-groups"] = true
+	}
+	if a := plan.Activity; a != nil {
+		for _, s := range a.Steps {
+			needs[s.Protocol+"-groups"] = true
+		}
+		needs[driver.ShareGroups] = needs[driver.ShareGroups] || a.Has(chaos.ActShare)
+		if slices.ContainsFunc([]chaos.Action{chaos.ActUndo, chaos.ActReplace, chaos.ActDrain}, a.Has) && !d.Has(driver.UndoAndDrain) {
+			return fmt.Errorf("the steps undo, replace and drain need %s, which the driver does not report; remove them from the activity", driver.UndoAndDrain)
+		}
 	}
 	for _, feature := range []string{driver.ConsumerGroups, driver.ShareGroups, driver.StreamsGroups} {
 		if needs[feature] && !d.Has(feature) {

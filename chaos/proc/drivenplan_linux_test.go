@@ -30,6 +30,11 @@ func TestGeneratedPlansFitDriverWithoutFeatures(t *testing.T) {
 	if CheckForDriver(chaos.Plan{Groups: []chaos.Group{{Protocol: chaos.StreamsProtocol}}}, d) == nil {
 		t.Error("a streams group was accepted, want an error")
 	}
+	for _, step := range []chaos.ActivityStep{{Do: chaos.ActUndo}, {Do: chaos.ActDrain}, {Do: chaos.ActShare}, {Do: chaos.ActJoin, Protocol: chaos.ConsumerProtocol}} {
+		if CheckForDriver(chaos.Plan{Activity: &chaos.Activity{Steps: []chaos.ActivityStep{step}}}, d) == nil {
+			t.Errorf("the step %+v was accepted, want an error", step)
+		}
+	}
 }
 
 func TestPlansOfKafkaBugsAreValid(t *testing.T) {

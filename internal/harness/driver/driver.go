@@ -24,6 +24,7 @@ const (
 	ConsumerGroups = "consumer-groups"
 	ShareGroups    = "share-groups"
 	StreamsGroups  = "streams-groups"
+	UndoAndDrain   = "undo-and-drain" // the broker serves odradek's commands of these names
 )
 
 // outputWait limits the wait for the output of a command that has exited. A broker that it started
@@ -68,7 +69,7 @@ func Prepare(ctx context.Context, command string) (*Driver, error) {
 		return nil, err
 	}
 	d.features = strings.Fields(out)
-	known := []string{Disk, ConsumerGroups, ShareGroups, StreamsGroups}
+	known := []string{Disk, ConsumerGroups, ShareGroups, StreamsGroups, UndoAndDrain}
 	for _, feature := range d.features {
 		if !slices.Contains(known, feature) {
 			return nil, fmt.Errorf("%s prepare: a feature must be one of %s, got %q", command, strings.Join(known, ", "), feature)
