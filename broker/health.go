@@ -100,7 +100,7 @@ func (b *Broker) mostAreUnhealthy() bool {
 			unhealthy++
 		}
 	}
-	return 2*unhealthy > active
+	return health.Most(unhealthy, active)
 }
 
 // dismissal returns why clients must use other nodes, or nil.

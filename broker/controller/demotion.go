@@ -11,9 +11,6 @@ import (
 	"odradek/internal/protocol/health"
 )
 
-// reviewInterval is the time between two reviews while any node reports a problem or is demoted.
-const reviewInterval = 500 * time.Millisecond
-
 // demotions is the active controller's state for nodes that run but make no progress.
 type demotions struct {
 	decide.Diagnosis
@@ -81,7 +78,7 @@ func (a *active) yield(image *metadata.Image, voter int32, now time.Time) {
 // decideDemotions evaluates the nodes' reports if that is due.
 func (a *active) decideDemotions(plan *decide.Plan, e decide.Evidence) {
 	d, now := &a.demotions, e.Now
-	if now.Sub(d.reviewedAt) < reviewInterval {
+	if now.Sub(d.reviewedAt) < health.ReviewInterval {
 		return
 	}
 	troubled := len(d.Verdicts.Demoted()) > 0
@@ -92,7 +89,7 @@ func (a *active) decideDemotions(plan *decide.Plan, e decide.Evidence) {
 		return
 	}
 	if d.reviewedAt, d.troubled = now, troubled; troubled {
-		time.AfterFunc(reviewInterval, a.queue.signal)
+		time.AfterFunc(health.ReviewInterval, a.queue.signal)
 	}
 	before := d.Verdicts
 	d.Diagnosis = d.Next(e)

@@ -53,7 +53,9 @@ func (c *Controller) ReportHealth(report health.Report) {
 }
 
 // Dispensable reports whether the other voters are a majority without this node.
-func (c *Controller) Dispensable() bool { return 2*len(c.raft.OtherVoters()) > len(c.raft.Voters()) }
+func (c *Controller) Dispensable() bool {
+	return health.Most(len(c.raft.OtherVoters()), len(c.raft.Voters()))
+}
 
 func (c *Controller) mayDemote() bool {
 	return config.Layers{Cluster: c.Current().Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), Static: c.cfg.Static}.DemotionEnabled()

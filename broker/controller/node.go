@@ -285,7 +285,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 			ready = nil // this heartbeat reported that the logs are open
 		}
 		if c.health.hasProblem() || c.lease.is(health.Ending) {
-			pause = min(pause, reviewInterval) // The verdict arrives in a response.
+			pause = min(pause, health.ReviewInterval) // The verdict arrives in a response.
 		}
 		interval := time.NewTimer(pause)
 		for waiting := true; waiting; {

@@ -60,11 +60,7 @@ func (c *Controller) isDead(ctx context.Context, broker *metadata.Broker, reset 
 		return false
 	}
 	if witnessed == probeInconclusive || reset {
-		select {
-		case <-time.After(heartbeatGrace):
-		case <-ctx.Done():
-			return false
-		}
+		return pause.For(ctx, heartbeatGrace)
 	}
 	return true
 }
@@ -75,10 +71,8 @@ func probeWithRetries(ctx context.Context, network env.Net, broker *metadata.Bro
 		if result := probe(ctx, network, broker, probeTimeout); result != probeInconclusive {
 			return result
 		}
-		select {
-		case <-time.After(time.Duration(try+1) * 5 * time.Millisecond):
-		case <-ctx.Done():
-			return probeInconclusive
+		if !pause.For(ctx, time.Duration(try+1)*5*time.Millisecond) {
+			break
 		}
 	}
 	return probeInconclusive
@@ -127,10 +121,6 @@ func (c *Controller) isGone(ctx context.Context, broker *metadata.Broker, reset,
 	if restarted {
 		return pause.For(ctx, max(offerGrace, c.cfg.HeartbeatInterval+heartbeatGrace))
 	}
-	select {
-	case <-time.After(dyingTimeout): // let the connections of an exiting process close
-	case <-ctx.Done():
-		return false
-	}
-	return !c.listener.AwaitOffer(ctx, broker.DirectoryID, offerGrace) && ctx.Err() == nil
+	// The pause lets the connections of an exiting process close.
+	return pause.For(ctx, dyingTimeout) && !c.listener.AwaitOffer(ctx, broker.DirectoryID, offerGrace) && ctx.Err() == nil
 }

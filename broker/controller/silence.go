@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/internal/protocol/health"
 )
 
 // A machine that vanishes closes no connection, so only its silence shows that it is gone. The session
@@ -88,7 +89,7 @@ func (c *Controller) pollVoters(ctx context.Context, broker *metadata.Broker) po
 		case r.result == probeSilent:
 			silent++
 		}
-		if !responds && silent >= 2 && 2*silent > len(voters) {
+		if !responds && silent >= 2 && health.Most(silent, len(voters)) {
 			return pollResult{silent: time.Since(started) <= pollTimeout} // Otherwise this process was paused.
 		}
 	}

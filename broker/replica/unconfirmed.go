@@ -18,8 +18,8 @@ import (
 // of no use if the high watermark is stuck and the controller does not move the partition. The leader then
 // withdraws the partition from the handover, and uses the lease again until the high watermark advances.
 
-// handoverWait is how long a stuck partition stays in the handover. It covers two reviews of the controller.
-const handoverWait = time.Second
+// handoverWait is how long a stuck partition stays in the handover.
+const handoverWait = 2 * health.ReviewInterval
 
 // leaseCheckInterval is how often a partition with unconfirmed appends checks the lease.
 const leaseCheckInterval = 50 * time.Millisecond

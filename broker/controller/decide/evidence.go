@@ -58,8 +58,7 @@ func (e Evidence) heardSince(at time.Time) nodeSet {
 	return e.living().where(func(node int32) bool { return !e.Heartbeats[node].At.Before(at) })
 }
 
-// most reports whether a part is more than half of a set.
-func most(part, all nodeSet) bool { return 2*len(part) > len(all) }
+func most(part, all nodeSet) bool { return health.Most(len(part), len(all)) }
 
 // Vanished returns the silent nodes to fence before their sessions expire. A silent node may only be
 // paused, so it must be cheap to replace, and must not have the only copy of an acknowledged record.

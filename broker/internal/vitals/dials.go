@@ -14,17 +14,13 @@ import (
 // work. A new leader needs new connections, so the controller must know of such a fault before it moves a
 // leadership that it could leave in place.
 
-// dialTicks is the time between two trial connections. Each goes to one peer, so that their cost does not
-// grow with the cluster.
-const dialTicks = patienceTicks
-
-// startDial tries a new connection to the next peer in turn, and to those where the last one has failed.
-// m.mu is held.
+// startDial tries a new connection to those peers where the last one has failed, and to only one other in
+// turn, so that the cost does not grow with the cluster. m.mu is held.
 func (m *Monitor) startDial(ctx context.Context, active []int32) {
 	own, _ := slices.BinarySearch(active, m.cfg.NodeID) // so that the nodes choose different peers
 	for i, id := range active {
 		p := m.peers[id]
-		if p.dialing || p.dialErr == nil && i != (own+m.ticks/dialTicks)%len(active) {
+		if p.dialing || p.dialErr == nil && i != (own+m.ticks/patienceTicks)%len(active) {
 			continue
 		}
 		p.dialing = true

@@ -208,14 +208,14 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		}
 		p.pinged = p.pinging && !onlyPingsFail
 	}
-	if m.ticks%dialTicks == 0 {
+	if m.ticks%patienceTicks == 0 {
 		m.startDial(ctx, active)
 		m.checkListeners()
 	}
 	if len(active) > 0 && m.rejectsClients.Load() {
 		s.Undialable = append(s.Undialable, m.cfg.NodeID)
 	}
-	if alone := detached && 2*len(s.Unreachable) > len(active) && m.cfg.Controller.Dispensable(); alone {
+	if alone := detached && health.Most(len(s.Unreachable), len(active)) && m.cfg.Controller.Dispensable(); alone {
 		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, len(s.Unreachable) == len(active) && !refused
 	}
 	m.detached = detached

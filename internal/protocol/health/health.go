@@ -15,6 +15,13 @@ import (
 // broker.session.timeout.ms. Shorter pauses are common on healthy machines.
 func Patience(session time.Duration) time.Duration { return max(session/2, 3*time.Second) }
 
+// ReviewInterval is the time between two of the controller's reviews while any node reports a problem or
+// is demoted.
+const ReviewInterval = 500 * time.Millisecond
+
+// Most reports whether a part is more than half of all nodes that count.
+func Most(part, all int) bool { return 2*part > all }
+
 // Report is one node's observations. The zero value reports no problem.
 type Report struct {
 	// StalledDir is a directory whose disk does not respond, if any.
