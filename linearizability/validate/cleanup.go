@@ -38,8 +38,8 @@ func (c *checker) indexCleanup() {
 			if l := c.log(p); !l.sighted(s.Offset, s.Value) {
 				c.addVersion(l, s.Key, i, s.Offset)
 			}
-		case s.Tombstone && c.places[s.Value].log == nil:
-			c.lostTombstones[topicKey{s.Asked.Topic, s.Key}] = true
+		case c.places[s.Value].log == nil && (s.Tombstone || slices.Contains(c.table.DeletedTopics, s.Asked.Topic)):
+			c.unseenVersions[topicKey{s.Asked.Topic, s.Key}] = true
 		}
 	}
 	for _, name := range c.names {
@@ -110,14 +110,14 @@ func (c *checker) vanished(l *log, v history.ValueID, offset, done int64) (name 
 
 // replaced reports whether compaction may have removed a record. That is the case if:
 //   - a later record with the same key is known;
-//   - a tombstone for its key may have been in the log, although no reader saw it; or
+//   - a record with its key may have come and gone, although no reader saw it; or
 //   - the record is itself a tombstone that has expired.
 func (c *checker) replaced(l *log, s *history.SendOp, offset, age int64, promise history.Vanishing) bool {
 	versions := l.keys[s.Key]
 	if n := len(versions); n > 0 && versions[n-1].offset > offset {
 		return true
 	}
-	return s.Tombstone && age >= promise.TombstonesFor || c.lostTombstones[topicKey{l.name.Topic, s.Key}]
+	return s.Tombstone && age >= promise.TombstonesFor || c.unseenVersions[topicKey{l.name.Topic, s.Key}]
 }
 
 // checkUndeleted checks that records stay deleted: after a successful DeleteRecords, no client may

@@ -32,6 +32,22 @@ func skipOffsetOne(s *historytest.Script, logStart int64) {
 	s.PollRun("slow", history.Run{Topic: "t", Offset: 2, Values: []string{"c"}, LogStart: logStart})
 }
 
+// skipAfterUnseenRecord lets a consumer skip a record whose key was sent again, with an unknown outcome.
+func skipAfterUnseenRecord(s *historytest.Script) {
+	s.PutKey("p", "j", "a", 0)
+	s.PutKey("p", "k", "b", 1)
+	s.PutKey("p", "l", "c", 2)
+	s.Lost("p", s.Begin("p", history.Event{Op: history.Send, Topic: "t", Key: "k", Value: "d", Acks: all, Idempotent: true}), history.Info)
+	s.Assign("fast", 0, false)
+	s.Poll("fast", 0, "a", "b", "c")
+	s.Assign("slow", 0, false)
+	s.Poll("slow", 0, "a")
+	s.Poll("slow", 2, "c")
+}
+
+// compactedWithoutProgress describes a run without a final read.
+var compactedWithoutProgress = history.Promises{Vanishing: []history.Vanishing{{Topic: "t", Compacted: true}}}
+
 const (
 	soon = 1_000         // nanoseconds: less than a script's call takes
 	late = 1_000_000_000 // more than a script takes
@@ -217,6 +233,12 @@ var vanishingCases = []testCase{
 		s.PutKey("p", "l", "c", 2)
 		s.FinalRuns("f", 0, 3, at(2, "c"))
 	}, allowed: []string{validate.Compacted}},
+	{name: "an unseen record of a deleted topic may have replaced another", promises: compactedWithoutProgress, play: func(s *historytest.Script) {
+		skipAfterUnseenRecord(s)
+		s.Begin("o", history.Event{Op: history.DeleteTopic, Topic: "t"})
+	}, allowed: []string{validate.Compacted}},
+	{name: "poll-skip: an unseen record of a remaining topic replaces none", promises: compactedWithoutProgress, play: skipAfterUnseenRecord,
+		want: []verdict.Kind{verdict.PollSkip}},
 	{name: "lost-write: a tombstone goes too early", promises: vanishing(history.Vanishing{Compacted: true, TombstonesFor: late}), play: func(s *historytest.Script) {
 		s.Bury("p", "k", "b", 0)
 		s.PutKey("p", "l", "c", 1)

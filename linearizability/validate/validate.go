@@ -29,7 +29,7 @@ func Check(t *history.Table, p history.Promises) verdict.Report {
 		cursors: map[string]map[history.Partition]*cursor{},
 		places:  make([]place, t.Values()),
 
-		lostTombstones: map[topicKey]bool{},
+		unseenVersions: map[topicKey]bool{},
 	}
 	c.starts = t.Starts()
 	c.indexStrays()
@@ -63,9 +63,9 @@ type checker struct {
 	places   []place               // by ValueID
 	strays   map[strayKind][]stray // in the order of their transactions
 	starts   map[history.Partition]int64
-	// lostTombstones holds the keys for which a tombstone may have been in the log, although no
-	// reader saw it.
-	lostTombstones map[topicKey]bool
+	// unseenVersions holds the keys with a record that may have come and gone, although no reader saw
+	// it: a tombstone, or any record of a topic that was deleted.
+	unseenVersions map[topicKey]bool
 }
 
 // log is what is known of one partition.
