@@ -75,7 +75,8 @@ type Machine struct {
 	// orphansLeft means that there are orphans, which are removed at keptDue.
 	orphansLeft bool
 	// renames holds the last rename of each topic that the machine has seen.
-	renames map[metadata.UUID]*rename
+	renames   map[metadata.UUID]*rename
+	renamesOf *metadata.Image // the metadata that renames reflects
 	// rejoining holds the groups that must resume in a restored topic, until their offsets are restored.
 	// missing holds their partitions that had none (missing.go).
 	rejoining []groupTopic

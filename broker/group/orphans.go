@@ -32,24 +32,38 @@ func (m *Machine) TopicsCreated(names []string, now time.Time) coord.Effects {
 	return m.removeOrphans(names, nil, now)
 }
 
-// checkInherited returns a retriable error if a group's offset in a partition belongs to another topic
-// of that name, and schedules its removal. Requests can see a topic before the machine is told of it. A
-// fetch would then return that offset, and a commit would replace it before it is copied.
+// longAgo is a due time that has always passed.
+var longAgo = time.UnixMilli(0)
+
+// checkInherited returns a retriable error until the offsets under a name belong to the topic that has
+// it now, and schedules that work. Requests can see a topic before the machine is told of it. A fetch
+// would then return the former topic's offset. A commit would replace that before it is copied, or be
+// moved with it.
 func (m *Machine) checkInherited(g *group, name string, index int32) *kerr.Error {
-	if g == nil || !g.offsets[name][index].hasTopicID() {
-		return nil
+	img := m.cfg.Image()
+	m.noteRenames(img, longAgo, false)
+	for _, r := range m.renames {
+		if !r.done && r.topic.Name() == name {
+			return kerr.CoordinatorLoadInProgress
+		}
 	}
-	img, id := m.cfg.Image(), g.offsets[name][index].topicID
-	if topic := img.Topic(name); topic == nil || topic.ID == id {
+	if topic := img.Topic(name); g == nil || topic == nil || !g.offsets[name][index].isOrphan(img, topic) {
 		return nil
-	}
-	if r := m.renames[id]; r != nil && r.done && awaitsRename(img, id, name) {
-		return nil // It was committed after vacateNames, which does not run twice.
 	}
 	if !m.orphansLeft {
-		m.orphansLeft, m.keptDue = true, time.UnixMilli(0)
+		m.orphansLeft, m.keptDue = true, longAgo
 	}
 	return kerr.CoordinatorLoadInProgress
+}
+
+// isOrphan reports whether an offset under a topic's name has the ID of another one, and is not left to
+// vacateNames.
+func (o offset) isOrphan(img *metadata.Image, topic *metadata.Topic) bool {
+	if !o.hasTopicID() || o.topicID == topic.ID {
+		return false
+	}
+	former := kept.Find(img, o.topicID)
+	return !former.IsRenamed() || former.Name() != topic.Name
 }
 
 // offsetTopics lists the topics that have committed or pending offsets.
@@ -83,7 +97,7 @@ func (m *Machine) findOrphans(img *metadata.Image, names, deleted []string) (orp
 			for index, o := range m.groups[id].offsets[name] {
 				orphan := wasDeleted
 				if o.hasTopicID() {
-					orphan = topic == nil || topic.ID != o.topicID && !awaitsRename(img, o.topicID, name)
+					orphan = topic == nil || o.isOrphan(img, topic)
 				}
 				if orphan {
 					orphans = append(orphans, groupPartition{id, name, index})
@@ -107,12 +121,6 @@ func (m *Machine) findOrphans(img *metadata.Image, names, deleted []string) (orp
 		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.group, b.group), cmp.Compare(a.partition, b.partition))
 	})
 	return slices.Compact(orphans)
-}
-
-// awaitsRename reports whether a topic has ceded name in a rename, whose offsets vacateNames moves.
-func awaitsRename(img *metadata.Image, id metadata.UUID, name string) bool {
-	t := kept.Find(img, id)
-	return t.IsRenamed() && t.Name() == name
 }
 
 func (m *Machine) committed(at groupPartition) (o offset, ok bool) {

@@ -68,20 +68,21 @@ func TestNewTopicInheritsNoOffsets(t *testing.T) {
 	}
 }
 
+func commitOffset(m *Machine, id metadata.UUID) coord.Effects {
+	topic := kmsg.OffsetCommitRequestTopic{Topic: "t", TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 60}}}
+	return m.Commit(noCaller{}, &kmsg.OffsetCommitRequest{Version: 9, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{topic}}, time.Now())
+}
+
 // The coordinator is told of metadata changes after the replicas, so on a slow disk much later than
 // requests can see them.
 func TestRequestsWaitForTheRemovalOfOrphans(t *testing.T) {
 	first, second := metadata.UUID{1}, metadata.UUID{2}
-	commit := func(m *Machine, id metadata.UUID) coord.Effects {
-		topic := kmsg.OffsetCommitRequestTopic{Topic: "t", TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 60}}}
-		return m.Commit(noCaller{}, &kmsg.OffsetCommitRequest{Version: 9, Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{topic}}, time.Now())
-	}
 	for name, request := range map[string]func(*Machine) coord.Effects{
 		"fetch": func(m *Machine) coord.Effects {
 			return m.Fetch(noCaller{}, kmsg.OffsetFetchRequestGroup{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}})
 		},
 		"fetch all": func(m *Machine) coord.Effects { return m.Fetch(noCaller{}, kmsg.OffsetFetchRequestGroup{Group: "g"}) },
-		"commit":    func(m *Machine) coord.Effects { return commit(m, second) },
+		"commit":    func(m *Machine) coord.Effects { return commitOffset(m, second) },
 		"commit in a transaction": func(m *Machine) coord.Effects {
 			topic := kmsg.TxnOffsetCommitRequestTopic{Topic: "t", TopicID: second, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}}
 			req := &kmsg.TxnOffsetCommitRequest{Version: 3, Group: "g", Generation: -1, Topics: []kmsg.TxnOffsetCommitRequestTopic{topic}}
@@ -91,7 +92,7 @@ func TestRequestsWaitForTheRemovalOfOrphans(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			img := recreatedTopic(first, second)
 			m := New(&Config{Image: func() *metadata.Image { return img }})
-			testutil.Must(t, m.Replay(commit(m, first).Records[0]))
+			testutil.Must(t, m.Replay(commitOffset(m, first).Records[0]))
 			if e := request(m); len(e.Prompt) == 0 {
 				t.Fatalf("the request was served with the deleted topic's offset in place: %+v", e)
 			}
@@ -102,5 +103,20 @@ func TestRequestsWaitForTheRemovalOfOrphans(t *testing.T) {
 				t.Errorf("after a tick, the request gets %+v and the deleted topic keeps %v", e.Prompt, m.kept[first])
 			}
 		})
+	}
+}
+
+func TestCommitWaitsUntilANameIsVacated(t *testing.T) {
+	displaced, restored := metadata.UUID{1}, metadata.UUID{2}
+	img := recreatedTopic(displaced, restored)
+	renamed := kept.Find(img, displaced).RenamedRecord().(*metadata.ConfigRecord)
+	img.Configs[renamed.Resource][renamed.Key] = renamed.Value
+	m := New(&Config{Image: func() *metadata.Image { return img }})
+	if e := commitOffset(m, restored); len(e.Records) > 0 {
+		t.Fatal("a commit was accepted, which vacateNames would attribute to the displaced topic")
+	}
+	m.Tick(time.Now())
+	if e := commitOffset(m, restored); len(e.Records) == 0 {
+		t.Errorf("after a tick, the commit gets %+v", e.Prompt)
 	}
 }

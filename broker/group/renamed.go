@@ -29,6 +29,9 @@ type rename struct {
 
 // noteRenames updates m.renames, and schedules vacateNames for new ones.
 func (m *Machine) noteRenames(img *metadata.Image, now time.Time, loading bool) {
+	if img == m.renamesOf {
+		return
+	}
 	current := map[metadata.UUID]*rename{}
 	for t := range kept.All(img) {
 		if !t.IsRenamed() {
@@ -39,7 +42,7 @@ func (m *Machine) noteRenames(img *metadata.Image, now time.Time, loading bool) 
 			current[t.ID], m.keptDue = &rename{topic: t, beforeLoad: loading}, now
 		}
 	}
-	m.renames = current
+	m.renames, m.renamesOf = current, img
 }
 
 // vacateNames handles the first rename that needs any change. The next one must see the result.
