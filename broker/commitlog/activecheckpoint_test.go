@@ -219,8 +219,39 @@ func TestCheckpointerBoundsTails(t *testing.T) {
 		for _, l := range logs {
 			must(t, l.Close())
 		}
-		if len(c.tails) > 0 || c.total != 0 {
+		if len(c.tails) > 0 || c.total != 0 || c.long != 0 {
 			t.Errorf("%d closed logs with %d bytes remain, want none", len(c.tails), c.total)
+		}
+	})
+}
+
+// Short tails count toward the limit, but get no checkpoint, and long ones wait for a full round.
+func TestCheckpointerWithManyShortTails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewCheckpointer()
+		c.limits = checkpointLimits{tailMin: 5_000, tailMax: 1 << 20, totalMax: 200_000}
+		logs := make([]*Log, 2*checkpointsPerRoundMax)
+		for i := range logs {
+			var err error
+			logs[i], err = Open(newDisk(), testDir, DefaultConfig(), Options{Checkpointer: c})
+			must(t, err)
+			defer logs[i].Close()
+		}
+		for i, step := range []struct{ from, to, bytes, want int }{{0, 64, 4500, 0}, {0, 20, 700, 0}, {20, 21, 60_000, 21}} {
+			for _, l := range logs[step.from:step.to] {
+				_, err := l.AppendLeader(batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, step.bytes)}) }), 0)
+				must(t, err)
+			}
+			time.Sleep(10 * checkpointPause)
+			got := 0
+			for _, l := range logs {
+				if l.SyncedOffset() > 0 {
+					got++
+				}
+			}
+			if got != step.want {
+				t.Fatalf("step %d: %d logs have a checkpoint, want %d", i, got, step.want)
+			}
 		}
 	})
 }
