@@ -2,11 +2,14 @@ package counts
 
 import (
 	"math"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
+	"odradek/broker/env/memenv"
 	"odradek/broker/record"
 )
 
@@ -89,6 +92,45 @@ func TestGrowthOfLookupsWithSegmentSize(t *testing.T) {
 		l.fill(2*size + 1)
 		return func(i int) { l.lookUp(int64(i%2*size + size/4 + i)) } // in the sealed segments by turns
 	}}.check(t)
+}
+
+func TestConsumerSeldomSearchesTheIndexFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const batches, perFetch = 4_000, 40
+		f := &fixture{T: t, count: new(count)}
+		l := f.storedLog(1 << 30)
+		batch := record.NewBuilder()
+		batch.Append(record.Record{Value: make([]byte, 1000)})
+		content, err := batch.Build()
+		l.must(err)
+		for range batches {
+			_, err := l.AppendLeader(content, 0)
+			l.must(err)
+		}
+		l.must(l.Close()) // like a checkpoint, this leaves the index in its file
+		l.open()
+		searches := 0
+		l.disk.(*memenv.Disk).SetHook(func(op memenv.Op) error {
+			if op.Kind == memenv.OpOpen && strings.HasSuffix(op.Name, ".index") {
+				searches++
+			}
+			return nil
+		})
+		consume := func() {
+			for offset := int64(0); offset < batches; offset += perFetch {
+				slice, err := l.Read(offset, commitlog.ReadLimits{MaxBytes: perFetch * len(content), EndOffset: batches})
+				l.must(err)
+				if slice.Release(); slice.NextOffset() != offset+perFetch {
+					t.Fatalf("the read from offset %d ends at %d, want %d", offset, slice.NextOffset(), offset+perFetch)
+				}
+			}
+		}
+		consume() // verifies what Open has trusted
+		searches = 0
+		if consume(); searches == 0 || searches > 10 {
+			t.Errorf("%d fetches opened the index file %d times, want 1 to 10", batches/perFetch, searches)
+		}
+	})
 }
 
 func TestGrowthOfLookupsWithSegmentCount(t *testing.T) {

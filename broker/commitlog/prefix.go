@@ -30,7 +30,7 @@ func (l *segmentList) indexedPrefix(s *segment, offset int64) *segment {
 	if !usable {
 		return nil
 	}
-	e, offsets, err := offsetFile.search(&l.directory, s.base, x.unloaded.offsets, x.offsets, func(e indexEntry) bool { return int64(e.offset) < offset-s.base })
+	e, offsets, err := offsetFile.search(&l.directory, s.base, x.unloaded.offsets, x.offsets, func(e indexEntry) bool { return int64(e.offset) < offset-s.base }, nil)
 	if err != nil || e.position <= indexlessBytesMax { // a shorter segment loses its index files
 		return nil
 	}
@@ -61,7 +61,7 @@ func (l *segmentList) indexedPrefix(s *segment, offset int64) *segment {
 // Retention will rely on it, so ok is false unless the batches confirm both it and the next entry.
 func (l *segmentList) greatestTimeUpTo(s *segment, x *index, relative int32) (t timeEntry, count int64, ok bool) {
 	v := view{log: l, segment: s, file: s.file, base: s.base, size: s.size}
-	t, count, err := timeFile.search(&l.directory, s.base, x.unloaded.times, x.times, func(t timeEntry) bool { return t.offset <= relative })
+	t, count, err := timeFile.search(&l.directory, s.base, x.unloaded.times, x.times, func(t timeEntry) bool { return t.offset <= relative }, nil)
 	if err != nil || count == 0 {
 		return t, count, false
 	}

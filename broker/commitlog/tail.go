@@ -51,6 +51,9 @@ type hints struct {
 	generation int64
 	ring       [hintCount]hint
 	next       int
+	// entries is the last block that a search has read from the offset index of the segment at entriesBase.
+	entries     []byte
+	entriesBase int64
 }
 
 type hint struct {
@@ -81,9 +84,31 @@ func (h *hints) remember(generation, base, offset, position int64) {
 	h.next = (h.next + 1) % hintCount
 }
 
+// findEntry returns the last index entry of the segment at base for which before is true, if the
+// remembered block has both it and its successor.
+func (h *hints) findEntry(base int64, before func(indexEntry) bool) (e indexEntry, found bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	count := len(h.entries) / indexEntrySize
+	entry := func(i int) indexEntry { return decodeIndexEntry(h.entries[i*indexEntrySize:]) }
+	i := floor(count, func(i int) bool { return before(entry(i)) })
+	if base != h.entriesBase || i < 0 || i == count-1 {
+		return indexEntry{}, false
+	}
+	return entry(i), true
+}
+
+func (h *hints) rememberEntries(generation, base int64, block []byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if generation == h.generation {
+		h.entries, h.entriesBase = append(h.entries[:0], block...), base
+	}
+}
+
 func (h *hints) clear() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.generation++
-	h.ring = [hintCount]hint{}
+	h.ring, h.entries = [hintCount]hint{}, nil
 }
