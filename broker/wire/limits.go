@@ -54,9 +54,10 @@ const (
 	// arrive. Within this limit, FrameReader allocates as much up front as the largest frame that
 	// the connection has completed so far. Megabyte batches are then read directly into their final
 	// buffer, while a client that declares a size and sends nothing costs little.
-	trustBytesMax = 8 << 20
+	trustBytesMax = pooledBytesMax
 
 	// pooledBytesMax is the largest buffer that a pool keeps, in bytes. Larger ones are left to the
-	// garbage collector, so that one burst of huge frames does not pin memory forever.
-	pooledBytesMax = 4 << 20
+	// garbage collector, so that one burst of huge frames does not pin memory forever. It covers the
+	// response to a follower that is behind (replica.fetch.response.max.bytes, 10 MiB by default).
+	pooledBytesMax = 16 << 20
 )

@@ -174,7 +174,7 @@ func TestDeclaredFrameSizeIsNotPreallocated(t *testing.T) {
 
 // Once a connection has sent a large frame, the next one needs no second buffer.
 func TestLargeFramesAreReadInPlace(t *testing.T) {
-	stream := appendFrame(nil, make([]byte, 1<<20))
+	stream := appendFrame(nil, make([]byte, 10<<20)) // a full response to a follower
 	reader := NewFrameReader(&script{chunks: [][]byte{bytes.Clone(stream), bytes.Clone(stream)}, end: io.EOF}, new(Pool), FrameBytesMax)
 	first, err := reader.Next()
 	if err != nil {
@@ -182,8 +182,8 @@ func TestLargeFramesAreReadInPlace(t *testing.T) {
 	}
 	first.Release()
 	reads := reader.src.(*script).reads
-	if second, err := reader.Next(); err != nil || len(second.buffer.data) != 1<<20 {
-		t.Fatal(err)
+	if second, err := reader.Next(); err != nil || len(second.buffer.data) != 16<<20 {
+		t.Fatalf("the second frame is not in a pooled buffer (error %v)", err)
 	}
 	if more := reader.src.(*script).reads - reads; more > 2 {
 		t.Errorf("%d reads for the second", more)
