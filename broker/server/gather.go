@@ -4,6 +4,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"syscall"
 
 	"odradek/broker/env"
 )
@@ -30,13 +31,10 @@ func newGather(conn net.Conn, progressed func()) gather {
 
 var scratches = sync.Pool{New: func() any { return new([scratchBytes]byte) }}
 
-// vectored reports whether conn supports writev.
+// vectored reports whether conn supports writev, as a socket of package net does, also if it is embedded.
 func vectored(conn net.Conn) bool {
-	switch conn.(type) {
-	case *net.TCPConn, *net.UnixConn:
-		return runtime.GOOS != "wasip1"
-	}
-	return false
+	_, isSocket := conn.(syscall.Conn)
+	return isSocket && runtime.GOOS != "wasip1"
 }
 
 func (g *gather) begin() { g.scratch = scratches.Get().(*[scratchBytes]byte)[:0] }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -69,11 +70,18 @@ func control(f *os.File, name string, call func(fd int) error) error {
 	return nil
 }
 
+// tcpConn is an unencrypted TCP connection, of this package or of package net.
+type tcpConn interface {
+	net.Conn
+	syscall.Conn
+	SetNoDelay(bool) error
+}
+
 // SendTo uses sendfile with an explicit offset, so that one open file can serve many connections
 // concurrently. io.Copy from an os.File would move the shared file position. Sending from a cache
 // in the process, or from a mapped file, was measured and costs more CPU time than sendfile.
 func (f *file) SendTo(conn net.Conn, offset, length int64) (int64, error) {
-	tcp, ok := conn.(*net.TCPConn)
+	tcp, ok := conn.(tcpConn)
 	if !ok || length <= 0 {
 		return env.Copy(conn, f, offset, length)
 	}
@@ -88,7 +96,7 @@ func (f *file) SendTo(conn net.Conn, offset, length int64) (int64, error) {
 }
 
 // sendfile returns errors of the system call as a bare Errno.
-func (f *file) sendfile(conn *net.TCPConn, offset, length int64) (sent int64, err error) {
+func (f *file) sendfile(conn tcpConn, offset, length int64) (sent int64, err error) {
 	from, err := f.SyscallConn()
 	if err != nil {
 		return 0, err

@@ -64,7 +64,7 @@ func TestSendfileMatchesCopy(t *testing.T) {
 			got, _ := io.ReadAll(b)
 			received <- got
 		}()
-		gotN, gotErr := f.sendfile(a.(*net.TCPConn), offset, length)
+		gotN, gotErr := f.sendfile(a.(tcpConn), offset, length)
 		a.Close()
 		if got := <-received; gotN != wantN || gotErr != wantErr || !bytes.Equal(got, want.Bytes()) {
 			t.Fatalf("range [%d,+%d]: sendfile sent %d bytes (error %v), want the same data as a copy: %d bytes (error %v)", offset, length, gotN, gotErr, wantN, wantErr)
@@ -117,7 +117,7 @@ func TestSendToFailsAfterClose(t *testing.T) {
 // Listeners must use plain TCP, because sendfile and buffer sizes behave differently with MPTCP.
 func TestListenerDisablesMultipathTCP(t *testing.T) {
 	_, b := tcpPair(t)
-	if multipath, err := b.(*net.TCPConn).MultipathTCP(); multipath || err != nil {
+	if multipath, err := b.(*conn).MultipathTCP(); multipath || err != nil {
 		t.Errorf("MultipathTCP() = %v (error %v), want false", multipath, err)
 	}
 }

@@ -1,0 +1,5 @@
+package osenv
+
+import "net"
+
+func newConn(c net.Conn) net.Conn { return c }
