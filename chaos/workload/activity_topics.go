@@ -3,6 +3,7 @@ package workload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +22,8 @@ import (
 // A sharedTopic is a topic of an activity, which steps delete, create again and restore.
 type sharedTopic struct {
 	lineage
-	name string
+	name           string
+	transactionIDs []string // of the steps that write to it
 
 	replacing sync.Mutex // held while the topic is deleted; guards the following
 	renewer   *renewer
@@ -37,7 +39,13 @@ type sharedTopic struct {
 func newSharedTopic(a *activity, topic chaos.Topic) *sharedTopic {
 	// With Replaces, a restore succeeds even if a delayed request has created the topic again.
 	plan := chaos.Renewer{Topic: topic, Replaces: true}
-	return &sharedTopic{name: topic.Name, renewer: &renewer{Process: a.Process, plan: plan, client: a.client, admin: a.admin, former: map[kadm.TopicID]bool{}}}
+	t := &sharedTopic{name: topic.Name, renewer: &renewer{Process: a.Process, plan: plan, client: a.client, admin: a.admin, former: map[kadm.TopicID]bool{}}}
+	for _, s := range a.plan.Steps {
+		if s.Do == chaos.ActTransact && slices.Contains(s.Topics, t.name) && !slices.Contains(t.transactionIDs, s.ID) {
+			t.transactionIDs = append(t.transactionIDs, s.ID)
+		}
+	}
+	return t
 }
 
 // create creates the first incarnation. No node knows an earlier one, so it is settled immediately.
@@ -101,6 +109,13 @@ func (t *sharedTopic) recreate(ctx context.Context, changes int, config map[stri
 
 // restore gives the name back to a deleted incarnation.
 func (t *sharedTopic) restore(ctx context.Context, changes int, id kadm.TopicID, nth int) error {
+	for _, transactionID := range t.transactionIDs {
+		for t.mayBeCommitting(ctx, transactionID) {
+			if !pause.For(ctx, retryBackoffMax/2) {
+				return fmt.Errorf("restore topic %s: the transaction of %s has not completed", t.name, transactionID)
+			}
+		}
+	}
 	t.renewer.id, t.nth, t.restored = id, nth, true
 	if err := t.renewer.restore(ctx, t.name); err != nil {
 		return err
@@ -108,6 +123,17 @@ func (t *sharedTopic) restore(ctx context.Context, changes int, id kadm.TopicID,
 	t.inheritDeletions()
 	go t.settleOnceKnown(ctx, changes, nth, id)
 	return nil
+}
+
+// mayBeCommitting reports whether the markers of a committed transaction may be missing in the topic. A
+// restore would abort its records, so `odradek undo` tells the operator to wait.
+func (t *sharedTopic) mayBeCommitting(ctx context.Context, id string) bool {
+	described, err := t.renewer.admin.DescribeTransactions(ctx, id)
+	txn := described[id]
+	if err != nil || txn.Err != nil {
+		return !errors.Is(txn.Err, kerr.TransactionalIDNotFound)
+	}
+	return txn.State == "PrepareCommit" && len(txn.Topics[t.name]) > 0
 }
 
 // settleOnceKnown settles an incarnation when every node reports it, which a node that is down delays.
