@@ -38,6 +38,3 @@ kafka-tests-ci: bin/odradek ## run the selection of these tests in compat/kafka-
 
 kafka-bugs: bin/odradek ## find published bugs on Apache Kafka, and run the same plans on odradek: RUNS=3 ONLY="late-end …"
 	@RUNS=$(RUNS) compat/kafka/known-bugs bin/odradek bin/kafka-bugs $(ONLY)
-
-lasting-faults: bin/odradek ## as root, measure the gaps under faults that last, on odradek and Apache Kafka: BROKERS="odradek 4.4.0" ONLY="hung-disk …" JOBS=1 RUNS=1
-	@BROKERS="$(BROKERS)" compat/kafka/lasting-faults bin/odradek bin/lasting-faults $(ONLY)

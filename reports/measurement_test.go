@@ -21,7 +21,7 @@ func measure(t *testing.T, m Measurement) string {
 	return page.String()
 }
 
-// longName is longer than any row name that bench/turns generates.
+// longName is longer than any row name that make bench-peer generates.
 const longName = "end to end p99 during rolling-restart-of-all-nodes-and-disks rf3"
 
 // measurement returns a sample with two sides, a fault, a gap, and strings that look like markup.

@@ -88,7 +88,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// A directory that bench/turns wrote becomes a page, with results in measurement order and plain
+// A directory of results becomes a page, with results in measurement order and plain
 // numbers last.
 func TestPage(t *testing.T) {
 	dir := t.TempDir()

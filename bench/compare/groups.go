@@ -39,7 +39,7 @@ func (g Group) Rows() []Row {
 // (bench.Workload.Limit).
 const limitSide = "limit"
 
-// ReadGroups reads the results that the bench/turns script wrote to a directory.
+// ReadGroups reads the results in a directory, such as those of make bench-peer.
 // NAME-SIDE-ROUND.json holds a result, and NAME-SIDE.UNIT holds numbers, one per line. Groups with
 // results come first, in the order in which they were measured. Groups with plain numbers follow.
 // It is an error if a group has data for only one side.

@@ -1,4 +1,4 @@
-// Command firstrecord is the franz-go client of the row first-record_rf1 in bench/turns. The Java and
+// Command firstrecord is the franz-go client of the row first-record_rf1 of make bench-peer. The Java and
 // Python programs next to it do the same.
 //
 // Each line of its input has the address of a new broker, and the milliseconds that its start took. It

@@ -113,7 +113,7 @@ func benchPageCommand() *cobra.Command {
 	var out []string
 	command := &cobra.Command{
 		Use:   "page DIRECTORY",
-		Short: "Write a comparison page from a results directory of bench/turns (NAME-SIDE-ROUND.json, NAME-SIDE.UNIT)",
+		Short: "Write a comparison page from a results directory of make bench-peer (NAME-SIDE-ROUND.json, NAME-SIDE.UNIT)",
 		Example: "  odradek bench page --first ours --second peer --out page.md --out page.html results\n" +
 			"  odradek bench page --first this --second v1 --commit abc --command 'make bench-compare REF=v1' --out page.html results",
 		Args: cobra.ExactArgs(1),

@@ -1,0 +1,196 @@
+package results
+
+import (
+	"encoding/xml"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"odradek/internal/base/testutil"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the generated pages")
+
+func TestPublishedPagesMatchTheirResults(t *testing.T) {
+	const root = "../../.."
+	pages, err := Published(root)
+	testutil.Must(t, err)
+	if *rewrite {
+		testutil.Must(t, pages.Write())
+	}
+	charts, err := filepath.Glob(filepath.Join(root, PublishedDir, "*.svg"))
+	testutil.Must(t, err)
+	for _, name := range charts {
+		if pages[name] == "" {
+			t.Errorf("%s is not generated from any results", name)
+		}
+	}
+	for name, want := range pages {
+		if got, _ := os.ReadFile(name); string(got) != want {
+			t.Errorf("%s differs from its results; run make docs", name)
+		}
+	}
+}
+
+var bothSides = []string{Odradek, Kafka}
+
+func sampleRun() Run {
+	return Run{Machine: "two cores", Settings: "SCALE=1", Versions: map[string]string{Odradek: "1", Kafka: "4"}}
+}
+
+// sampleReport has two complete rounds of the row "r", in which odradek takes half of Kafka's time.
+func sampleReport() *Report {
+	r := &Report{Runs: map[string]Run{"a": sampleRun(), "b": sampleRun()}}
+	for round := 1; round <= 2; round++ {
+		for i, side := range bothSides {
+			r.Add("r", "", Result{Side: side, Run: "a", Round: round, Warmup: &Warmup{30, true}, Figures: []Figure{{Name: "p99", Unit: "ms", Value: float64((i + 1) * round)}}})
+		}
+	}
+	return r
+}
+
+func TestPlanAlternatesAndResumes(t *testing.T) {
+	const everything = "odradek1 kafka1 odradek2 kafka2"
+	for name, test := range map[string]struct {
+		change func(saved *Row, now *Run)
+		again  []string
+		want   string
+	}{
+		"nothing saved":       {func(saved *Row, _ *Run) { saved.Results = nil }, nil, everything},
+		"complete":            {func(*Row, *Run) {}, nil, ""},
+		"half a round":        {func(saved *Row, _ *Run) { saved.Results = saved.Results[:3] }, nil, "odradek2 kafka2"},
+		"failed":              {func(saved *Row, _ *Run) { saved.Results[0].Error = "x" }, nil, "odradek1 kafka1"},
+		"disturbed":           {func(saved *Row, _ *Run) { saved.Results[3].Disturbed = "x" }, nil, "odradek2 kafka2"},
+		"surplus round":       {func(saved *Row, _ *Run) { saved.Results[0].Round = 3 }, nil, "odradek1 kafka1"},
+		"another build":       {func(_ *Row, now *Run) { now.Versions[Odradek] = "2" }, nil, everything},
+		"another machine":     {func(_ *Row, now *Run) { now.Machine = "four cores" }, nil, everything},
+		"another scale":       {func(_ *Row, now *Run) { now.Settings = "SCALE=2" }, nil, everything},
+		"another build again": {func(_ *Row, now *Run) { now.Versions[Odradek] = "2" }, []string{Odradek}, "odradek1 odradek2"},
+	} {
+		r, now := sampleReport(), sampleRun()
+		test.change(r.Row("r"), &now)
+		var got []string
+		for _, turn := range r.Plan("r", bothSides, test.again, 2, now) {
+			got = append(got, fmt.Sprint(turn.Side, turn.Round))
+		}
+		if strings.Join(got, " ") != test.want || len(got)+len(r.Row("r").Results) != 4 {
+			t.Errorf("%s: got the turns %q and %d kept results, want %q and 4 in all", name, got, len(r.Row("r").Results), test.want)
+		}
+	}
+}
+
+func TestWarmupSettlesWhenCostIsLevelAndCompilerIdle(t *testing.T) {
+	costing := func(change func(*Window), costs ...float64) (windows []Window) {
+		for i, cost := range costs {
+			work := float64(100 * (i + 1))
+			windows = append(windows, Window{Seconds: 2, Work: work, CPU: cost * work})
+			change(&windows[i])
+		}
+		return windows
+	}
+	same := func(*Window) {}
+	for name, test := range map[string]struct {
+		windows []Window
+		want    bool
+	}{
+		"level at last":    {costing(same, 9, 3, 1.05, 1, 0.98, 1), true},
+		"too short":        {costing(same, 1, 1, 1), false},
+		"falling":          {costing(same, 1.3, 1.2, 1.1, 1), false},
+		"rising":           {costing(same, 1, 1.1, 1.2, 1.3), false},
+		"unknown CPU time": {costing(same, 0, 0, 0, 0), false},
+		"busy compiler":    {costing(func(w *Window) { w.Compiler = w.CPU / 10 }, 1, 1, 1, 1), false},
+		"starved compiler": {costing(func(w *Window) { w.CompilerWait = 1 }, 1, 1, 1, 1), false},
+	} {
+		if got, want := Judge(test.windows), (Warmup{float64(2 * len(test.windows)), test.want}); got != want {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
+		}
+	}
+}
+
+func TestDisturbance(t *testing.T) {
+	for input, want := range map[[2]float64]string{
+		{0.1, 1 << 20}: "", {0.5, 0}: "other programs used 50 % of the cores", {0, 1 << 30}: "1024 MiB of evicted data were read again",
+	} {
+		if got := Disturbance(input[0], input[1]); got != want {
+			t.Errorf("%v: got %q, want %q", input, got, want)
+		}
+	}
+}
+
+func TestRatioNeedsTheWholeMethod(t *testing.T) {
+	for want, change := range map[string]func(*Report, *Result){
+		"| p99, ms | 1.5 (1–2) | 3 (2–4) | 0.5 |":        func(*Report, *Result) {},
+		"| odradek | Kafka | ratio |":                    func(_ *Report, last *Result) { last.Warmup, last.Cold = nil, true },
+		"No ratio to Kafka: the sides did not alternate": func(_ *Report, last *Result) { last.Run = "b" },
+		"No ratio to Kafka: the warm-up of Kafka did":    func(_ *Report, last *Result) { last.Warmup.Settled = false },
+		"No ratio to Kafka: there was no warm-up":        func(_ *Report, last *Result) { last.Warmup = nil },
+		"No ratio to Kafka: a round was disturbed":       func(_ *Report, last *Result) { last.Disturbed = "x" },
+		"No ratio to Kafka: a round failed":              func(_ *Report, last *Result) { last.Error = "x" },
+		"No ratio to Kafka: the figures come from an":    func(r *Report, _ *Result) { r.Runs["a"] = Run{EarlierMethod: []string{"x"}} },
+	} {
+		r := sampleReport()
+		change(r, &r.Row("r").Results[3])
+		page := r.Markdown("r.json")
+		if !strings.Contains(page, want) || strings.Contains(page, "| ratio |") == strings.HasPrefix(want, "No ratio") {
+			t.Errorf("want %q, and either ratios or a reason, in:\n%s", want, page)
+		}
+	}
+}
+
+func TestPublishingKeepsWhatWasNotMeasuredAgain(t *testing.T) {
+	r, newer := sampleReport(), &Report{Runs: map[string]Run{"c": sampleRun()}}
+	newer.Add("r", "", Result{Side: Odradek, Run: "c", Round: 1, Figures: []Figure{{Name: "{\n}", Never: true}}})
+	r.Replace(newer)
+	if row := r.Row("r"); len(row.Of(Odradek)) != 1 || len(row.Of(Kafka)) != 2 || row.Sides()[0] != Odradek || len(r.Runs) != 2 {
+		t.Errorf("got %+v and the runs %v, want odradek's new round, Kafka's old ones, and their two runs", row, r.Runs)
+	}
+	name := filepath.Join(t.TempDir(), "r.json")
+	testutil.Must(t, r.Save(name))
+	if loaded, err := Load(name); err != nil || !reflect.DeepEqual(loaded, r) {
+		t.Errorf("loaded %+v with error %v, want %+v", loaded, err, r)
+	}
+}
+
+func TestChartEndsAtTheFirstMissedRate(t *testing.T) {
+	r := &Report{}
+	for i, side := range bothSides {
+		result := Result{Side: side}
+		for _, rate := range []float64{1000, 2000, 4000, 3000} {
+			result.Figures = append(result.Figures, Figure{Name: P50, Size: rate, Value: 2}, Figure{Name: P99, Size: rate, Value: rate / 100},
+				Figure{Name: Achieved, Size: rate, Value: min(rate, []float64{3500, 2500}[i])})
+		}
+		r.Add(CurveRow, "", result)
+	}
+	var chart struct {
+		Curves []struct {
+			Dots []struct {
+				Fill string `xml:"fill,attr"`
+			} `xml:"circle"`
+		} `xml:"g"`
+		Labels []string `xml:"text"`
+	}
+	testutil.Must(t, xml.Unmarshal(r.Chart(), &chart))
+	var got []int
+	for _, curve := range chart.Curves {
+		if got = append(got, len(curve.Dots)); curve.Dots[len(curve.Dots)-1].Fill != "#fff" {
+			t.Errorf("the curve %v does not end with a hollow dot", curve)
+		}
+	}
+	if !slices.Equal(got, []int{4, 4, 3, 3}) || !slices.Contains(chart.Labels, "The curves do not rank the brokers: there was no warm-up.") {
+		t.Errorf("got curves with %v points and the labels %q, want 4, 4, 3 and 3, and the caveat", got, chart.Labels)
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add(`{"runs": {"a": {}}, "rows": [null, {"name": "r", "results": [{"side": "kafka", "run": "a", "figures": [{"name": "p99", "value": 1e300}]}]}]}`)
+	f.Fuzz(func(_ *testing.T, text string) {
+		if r, err := parse([]byte(text)); err == nil {
+			r.Markdown("r.json")
+		}
+	})
+}

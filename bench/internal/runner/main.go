@@ -1,0 +1,89 @@
+//go:build linux
+
+// Command runner runs the benchmarks that have rounds and a report. Its argument is the name of a
+// make target, such as bench-peer, and it reads that target's variables from the environment. It
+// needs Linux, and runs from the root of the repository. docs/benchmarks.md describes its method.
+//
+// Each target is a suite, which has a table of rows. A row is an experiment, which is measured in
+// rounds on several sides: odradek, another build, Kafka, or a bare process. To add a row, add an
+// entry to the table in its suite's file.
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"odradek/bench/internal/results"
+)
+
+// A suite is the benchmark of one make target.
+type suite struct {
+	title  string
+	method []string
+	growth bool // as in results.Report
+	rows   func(*options) []row
+	// defaults has the suite's own variables, and those common ones whose defaults differ. Without
+	// a default for ROWS, all rows run.
+	defaults map[string]string
+	// lastLines, if not nil, returns what scripts read after the report.
+	lastLines func(*options, *results.Report) string
+}
+
+// A row is an experiment.
+type row struct {
+	name, method string
+	// label names the row's figures in the lines for scripts, as in produce_LABEL.
+	label string
+	// sides replaces the default: odradek, Kafka, and the baseline if there is one.
+	sides []string
+	// cluster is started before measure, and kept for later rounds and for rows that need the same.
+	// If it has no nodes, measure starts what it needs, which lasts until the round ends.
+	cluster spec
+	// prepare, if not nil, fills a new cluster, which no other row then uses.
+	prepare func(*run)
+	// measure warms the side up, and reports the figures of one round.
+	measure func(*run)
+	// once limits a long experiment to one round.
+	once bool
+	// cold is set if a warm-up would defeat the measurement, and fromDisk if it reads evicted data
+	// on purpose.
+	cold, fromDisk bool
+	// portable is set if the row needs nothing but the cluster's address.
+	portable bool
+}
+
+var suites = map[string]suite{
+	"bench-peer": peerSuite, "bench-compare": compareSuite, "bench-chaos": chaosSuite, "bench-groups": groupsSuite,
+	"bench-traffic": trafficSuite, "bench-soak": soakSuite, "bench-volume": volumeSuite, "bench-mirror": mirrorSuite,
+	"bench-tiering": tieringSuite, "growth": growthSuite, "lasting-faults": lastingSuite,
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	err := dispatch(ctx, os.Args[1:])
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "benchmark:", err)
+		os.Exit(1)
+	}
+}
+
+func dispatch(ctx context.Context, args []string) error {
+	switch {
+	case len(args) >= 4 && args[0] == "control":
+		return nodes{args[1], args[2]}.serveControl(ctx, args[3:])
+	case len(args) != 1 || suites[args[0]].rows == nil:
+		return fmt.Errorf("the argument must be one of: %s", strings.Join(slices.Sorted(maps.Keys(suites)), " "))
+	}
+	o, err := parseOptions(args[0], suites[args[0]], os.Getenv)
+	if err != nil {
+		return err
+	}
+	return o.runSuite(ctx)
+}

@@ -1,0 +1,168 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"odradek/bench"
+	"odradek/bench/internal/results"
+	"odradek/chaos"
+)
+
+var trafficSuite = suite{
+	title: "Everyday traffic", rows: trafficRows,
+	defaults: map[string]string{
+		"ROWS": "keyed-throughput latency-by-rate bursts durable 50-producers transactions zstd leader-kill zones",
+		"KEEP": "bin/traffic-results", "WARMUP": "180",
+	},
+	method: []string{"Three nodes share the machine with their franz-go clients. Topics have three replicas, and producers use `acks=all`. CPU and memory are sums of the nodes. " +
+		"Latency counts from when a record was due until a consumer has it, and includes the producer's linger."},
+}
+
+// keyedLoad is an ordinary application's traffic, as fast as it can write.
+var keyedLoad = load{Workload: bench.Workload{
+	Name: "keyed-throughput", Partitions: 100, ReplicationFactor: 3, RecordBytes: 1024, Keys: 100_000, LingerMs: 1, BatchBytes: 128 << 10,
+	LeadInSeconds: 1, Seconds: 5, Groups: 1, Read: "beside", CommitEachPoll: true,
+}}
+
+const (
+	// roundSeconds is how long a round measures a fixed rate, after the preset's lead-in.
+	roundSeconds = 8
+	// faultMargin is how long the producer runs before and after a fault.
+	faultMargin = chaos.Duration(4 * time.Second)
+	// searchPrecision is the ratio of a failed to a sustained rate at which a search stops.
+	searchPrecision = 1.1
+)
+
+func trafficRows(*options) []row {
+	cluster := spec{nodes: 3, tls: true, settings: []string{"log.retention.check.interval.ms=5000"}}
+	fixed := func(name, workload, remark string) row {
+		l := preset("traffic-" + workload)
+		l.Seconds, l.tls = roundSeconds, name == "tls"
+		return row{name: name, cluster: cluster, portable: !l.tls && !l.ColdBacklog, fromDisk: l.ColdBacklog, measure: func(r *run) { r.measureFixedRate(l) },
+			method: fmt.Sprintf("The workload %s of `odradek bench`: %s records/s to %d partitions, for %d seconds.%s", l.Name, results.Number(float64(l.Rate)), l.Partitions, roundSeconds, remark)}
+	}
+	// The rows that saturate the machine have other clusters, because they leave larger heaps behind.
+	saturated := spec{nodes: 3}
+	rows := []row{{
+		name: "keyed-throughput", cluster: saturated, portable: true, measure: measureKeyedThroughput,
+		method: "A producer builds its own batches from 1 KB records with 100,000 keys, with a linger of 1 ms, and writes to 100 partitions as fast as it can for five seconds. A consumer group reads meanwhile.",
+	}, {
+		name: results.CurveRow, cluster: saturated, portable: true, measure: measureLatencyByRate,
+		method: "The load of keyed-throughput at fixed rates in records/s. The rate doubles until the producer misses it, and is then bisected.",
+	}, {
+		name: "highest-rate", cluster: saturated, portable: true, measure: measureHighestRate,
+		method: "The highest rate of the workload traffic-keyed that is sustained with a p99 under 100 ms.",
+	}}
+	for _, name := range []string{"bursts", "4-producers", "50-producers", "fan-out", "transactions", "zstd", "lz4", "retention", "keyed"} {
+		rows = append(rows, fixed(name, name, ""))
+	}
+	durable := fixed("durable", "durable", " Each write is synced (flush.messages=1). The bare process does only the same writes and syncs.")
+	durable.sides = []string{odradek, kafka, baseline, bare}
+	zones := fixed("zones", "transactions", fmt.Sprintf(" Relays add a round trip of %v between the brokers.", zoneRoundTrip))
+	zones.cluster, zones.portable = spec{nodes: 3, zones: true}, false
+	rows = append(rows, durable, zones, fixed("tls", "50-producers", " Clients use TLS."),
+		fixed("backlog", "backlog", " The consumer starts late, and reads from disk. Latency ends at the acknowledgement."))
+	for _, fault := range [][2]string{{"leader-pause", "SIGSTOP"}, {"leader-kill", "SIGKILL"}} {
+		rows = append(rows, row{name: fault[0], cluster: cluster, measure: measureFailover,
+			method: "The longest time between two acknowledgements on a partition, when a leader gets " + fault[1] + ". It includes the reaction of the producer, " +
+				"whose requests time out after one second. The brokers have their default timeouts, and the leader may also be the active controller."})
+	}
+	return rows
+}
+
+func (r *run) measureFixedRate(l load) {
+	if r.side.name == bare {
+		r.report("CPU", "cores", r.bareCores(l.Scaled(r.scale)))
+		return
+	}
+	result := r.measureLoad(l)
+	if used := result.Produce.Broker; used.RSSBytes > 0 {
+		r.report("CPU", "cores", used.CPUSeconds/result.Produce.Seconds)
+		r.report("memory", "MiB", float64(used.RSSBytes)/mib)
+	}
+	latency := result.EndToEndMs
+	if l.ColdBacklog { // The backlog's age would hide the effect on the producers.
+		latency = result.ProduceMs
+		r.report("draining the backlog", "s", result.CatchUpSeconds)
+		if result.Broker.DiskReadBytes < result.Backlog*int64(l.RecordBytes)/2 {
+			r.note("most of the backlog was cached")
+		}
+	}
+	r.report(results.P50, "ms", latency.P50)
+	r.report(results.P99, "ms", latency.P99)
+	if l.TopicConfigs["retention.bytes"] != "" && result.Expired == 0 {
+		r.note("retention deleted nothing")
+	}
+}
+
+func measureKeyedThroughput(r *run) {
+	produce := r.measureLoad(keyedLoad).Produce
+	r.report("throughput", "MiB/s", produce.MiBPerSecond())
+	r.reportCPU("broker", produce.BrokerCPUPerGiB())
+}
+
+func measureLatencyByRate(r *run) {
+	r.warmUpWith(keyedLoad)
+	r.sweep(keyedLoad, 5000, math.Inf(1))
+}
+
+func measureHighestRate(r *run) {
+	l := preset("traffic-keyed")
+	l.Seconds = roundSeconds
+	r.warmUpWith(l)
+	r.report("highest sustained rate", "records/s", float64(r.sweep(l, l.Rate, 100)))
+}
+
+// sweep reports the latency at several rates, and returns the highest one that was sustained with a
+// p99 under a limit.
+func (r *run) sweep(l load, firstRate int, p99MsMax float64) int {
+	l.Workload = l.Scaled(r.scale)
+	return searchRates(r.scaled(firstRate), func(rate int) bool {
+		l.Rate = rate
+		r.quiesce()
+		result := r.apply(l)
+		r.reportAt(results.P50, "ms", rate, result.EndToEndMs.P50)
+		r.reportAt(results.P99, "ms", rate, result.EndToEndMs.P99)
+		r.reportAt(results.Achieved, "records/s", rate, result.Produce.PerSecond())
+		return !result.RateMissed && result.EndToEndMs.P99 < p99MsMax
+	})
+}
+
+// searchRates doubles the rate until it is not sustained, and then bisects. If the first rate fails,
+// it tries down to a quarter of it. It returns the highest sustained rate, or 0.
+func searchRates(first int, sustains func(rate int) bool) (low int) {
+	for rate, high := first, 0; rate > low && rate >= first/4; {
+		if sustains(rate) {
+			low = rate
+		} else {
+			high = rate
+		}
+		switch {
+		case high == 0:
+			rate *= 2
+		case float64(high) <= searchPrecision*float64(low):
+			return low
+		default:
+			rate = (low + high) / 2
+		}
+	}
+	return low
+}
+
+func measureFailover(r *run) {
+	l := preset("traffic-failover")
+	l.faults, l.LeadInSeconds = faultsNamed(r.row.name), 0 // The time before the fault serves as one.
+	l.faults.Schedule[0].At, l.faults.After = faultMargin, faultMargin
+	phases := r.measureLoad(l).Phases
+	gap := max(phases[1].WriteGapMs, phases[2].WriteGapMs) / 1000
+	r.report("gap in writes", "s", gap)
+	r.report("gap before the fault", "s", phases[0].WriteGapMs/1000)
+	r.report("node unavailable", "s", phases[1].Seconds)
+	if gap >= 0.95*phases[1].Seconds {
+		r.note("writes resumed only around the node's return")
+	}
+}
