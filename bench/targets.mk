@@ -41,7 +41,7 @@ growth bench-peer bench-traffic bench-soak bench-volume bench-chaos bench-groups
 bench-publish: bin/odradek ## as root on an idle machine, measure and publish the reports again: REPORTS="bench-traffic …" and their variables
 	@dir=bin/publish-$$(git rev-parse --short HEAD); mkdir -p $$dir; [ -e $$dir/odradek ] || cp bin/odradek $$dir; \
 	  for report in $(or $(REPORTS),$(basename $(notdir $(wildcard reports/published/*.json)))); do \
-	    RUNS=$(or $(RUNS),$(ROUNDS),3) $(MAKE) --no-print-directory $$report PROGRAM=$$dir/odradek KEEP=$$dir PUBLISH=reports/published/$$report.md || failed=1; \
+	    RUNS=$(or $(RUNS),$(ROUNDS),3) make --no-print-directory $$report PROGRAM=$$dir/odradek KEEP=$$dir PUBLISH=reports/published/$$report.md || failed=1; \
 	  done; exit $${failed:-0}
 
 bench-faults: build ## measure three brokers under faults: FAULTS=leader-kill, rolling-restart, reassignment, slow-disk, rebalance or file, REPORT=file.html
