@@ -42,6 +42,7 @@ func generateActivity(seed, turn uint64, total time.Duration) (p Plan) {
 	}
 	addRandomFamilies(Stream(seed, "schedule"), &p)
 	p.addSome("activity/features/", activityAdditions)
+	p.Cluster.Config["offsets.topic.segment.bytes"] = "8192" // The records of all members of a group must fit into one batch.
 	generateSteps(&p)
 	generateTriggered(&p)
 	p.fitRecords()
@@ -67,7 +68,6 @@ func emptyActivity(r *rand.Rand, seed uint64, total time.Duration) Plan {
 		c.Config[replicaSelectorKey], p.Consumers[0].Rack = rackAwareSelector, between(r, 1, c.Racks)
 	}
 	p.configureOffsetsTopic(r)
-	c.Config["offsets.topic.segment.bytes"] = "8192" // The records of all members of a group must fit into one batch.
 	p.configureTransactionsTopic(r)
 	p.useProtocol(r, &Group{Session: ActivitySession}, ConsumerProtocol)
 	p.useProtocol(r, &Group{Session: ActivitySession}, StreamsProtocol)
