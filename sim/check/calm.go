@@ -19,6 +19,7 @@ type Calm struct {
 	storeDelays map[int]time.Duration
 	clockFaults map[int]clockFault
 	nodes       int
+	session     time.Duration
 	inForce     chaos.InForce
 	touched     map[int]clock.Time // by node: when a fault last started or ended on it
 }
@@ -35,6 +36,7 @@ func NewCalm(plan *chaos.Plan) *Calm {
 	return &Calm{
 		since: clock.Time(plan.Phases.Calm), activeFaults: map[int]bool{}, buggify: plan.Cluster.Buggify != nil,
 		storeDelays: map[int]time.Duration{}, clockFaults: map[int]clockFault{}, nodes: plan.Cluster.Nodes, touched: map[int]clock.Time{},
+		session: plan.Cluster.SessionTimeout(),
 	}
 }
 
@@ -54,6 +56,10 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	}
 	delete(c.storeDelays, o.Index)
 	c.since = max(c.since, now)
+	if o.Undo && o.Fault.Kind == chaos.OldDisk {
+		// The new process looks like a copy of a running node, so the former one keeps its session.
+		c.Disturbed(now.Add(c.session))
+	}
 	switch {
 	case o.Undo:
 		delete(c.activeFaults, o.Index)
