@@ -252,7 +252,8 @@ func (l *location) mayHaveErased() bool {
 	if cfg.KnownPartitions == nil || !l.manager.hasAllDirs() {
 		return true
 	}
-	return l.index < cfg.KnownPartitions[l.topicID] && (cfg.Intact || cfg.KnownDeletions[l.topicID])
+	intact := cfg.Intact && !slices.ContainsFunc(cfg.Dirs, func(d LogDir) bool { return d.Torn })
+	return l.index < cfg.KnownPartitions[l.topicID] && (intact || cfg.KnownDeletions[l.topicID])
 }
 
 // reclaimKept gives the partition's kept log, if there is one, the partition's name, which is free.

@@ -53,18 +53,20 @@ func TestLogIsKeptIfItsTopicIsDeletedBeforeItIsCreated(t *testing.T) {
 // If a log counts as erased although it was not, a partition that the node was to lead can stay offline.
 func TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen(t *testing.T) {
 	for name, test := range map[string]struct {
-		created                    int32 // partitions whose logs an earlier process had created
-		knewDeletion, intact, want bool
+		created                          int32 // partitions whose logs an earlier process had created
+		knewDeletion, intact, torn, want bool
 	}{
-		"away from the creation to the deletion":           {0, false, true, false},
-		"stopped before it had created the log":            {0, true, true, false},
-		"lost power before the deletion":                   {1, false, false, false},
-		"lost power after the deletion":                    {1, true, false, true},
-		"lost the log while it was down, without a reboot": {1, false, true, true},
+		"away from the creation to the deletion":           {0, false, true, false, false},
+		"stopped before it had created the log":            {0, true, true, false, false},
+		"lost power before the deletion":                   {1, false, false, false, false},
+		"lost power, and the next start was interrupted":   {1, false, true, true, false},
+		"lost power after the deletion":                    {1, true, false, false, true},
+		"lost the log while it was down, without a reboot": {1, false, true, false, true},
 	} {
 		testCluster(t, 1, func(c *cluster) {
 			cfg := &c.nodes[1].manager.cfg
 			cfg.KnownPartitions, cfg.KnownDeletions, cfg.Intact = map[metadata.UUID]int32{topicID: test.created}, map[metadata.UUID]bool{topicID: test.knewDeletion}, test.intact
+			cfg.Dirs[0].Torn = test.torn
 			c.nodes[1].manager.kept.atStart = map[metadata.UUID]int32{topicID: 1}
 			c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
 			c.create(topicID, 1)
