@@ -56,9 +56,9 @@ func (c *Calm) Took(now clock.Time, o chaos.Outcome) {
 	}
 	delete(c.storeDelays, o.Index)
 	c.since = max(c.since, now)
-	if o.Undo && o.Fault.Kind == chaos.OldDisk {
-		// The new process looks like a copy of a running node, so the former one keeps its session.
-		c.Disturbed(now.Add(c.session))
+	if o.Undo && o.Fault.Kind.Doubtful() && len(o.Nodes) > 0 {
+		// A node that has lost its last registration must wait for that session to expire, as on Kafka.
+		c.Disturbed(now.Add(c.session - recoveryTime))
 	}
 	switch {
 	case o.Undo:

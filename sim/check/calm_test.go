@@ -2,6 +2,7 @@ package check
 
 import (
 	"testing"
+	"time"
 
 	"odradek/chaos"
 )
@@ -39,4 +40,15 @@ func TestCalmCountsOnlyTimeWithoutFaults(t *testing.T) {
 	stays.Fault.Stays = true
 	c.Took(15, stays)
 	expect(15, true)
+}
+
+func TestCalmAwaitsTheSessionOfANodeThatLostData(t *testing.T) {
+	plan := &chaos.Plan{}
+	for kind, want := range map[chaos.Kind]time.Duration{chaos.Crash: recoveryTime, chaos.PowerLoss: plan.Cluster.SessionTimeout()} {
+		c := NewCalm(plan)
+		c.Took(0, step(1, kind, true, 1))
+		if got, _ := c.Since(); got.Sub(0) != want {
+			t.Errorf("%s: the cluster must respond after %v, want %v", kind, got.Sub(0), want)
+		}
+	}
 }
