@@ -53,6 +53,7 @@ func (r *run) build() error {
 		voting = len(r.brokers)
 	}
 	r.checks = check.NewCluster(check.Cluster{
+		Calm: r.calm,
 		Plan: &r.plan, Voters: voting, Brokers: r.brokers, View: r.view, Faults: r.target, Report: r, TransactionMax: r.answers.TransactionMax, LogStart: r.answers.LogStart,
 		TransactionTimeouts: r.answers.TransactionTimeouts(),
 	})

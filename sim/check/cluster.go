@@ -44,6 +44,8 @@ type Cluster struct {
 	// LogStart returns the highest log start offset that any broker has returned for a partition.
 	// If it is nil, 0 is used.
 	LogStart func(history.Partition) int64
+	// Calm, if set, knows when the nodes' clocks were wrong.
+	Calm *Calm
 
 	promises history.Promises
 	copies   logSampler

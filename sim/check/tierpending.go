@@ -120,6 +120,9 @@ func (s *storageScan) scanOrphans() {
 			continue
 		}
 		since, delay := o.unusedSince, s.Plan.SweepDelay(t.current().Deleted)
+		if t.current().Deleted && s.Calm != nil { // The retention starts at the time on the controller's clock.
+			delay += s.Calm.ClockError(since)
+		}
 		if slices.Contains(t.manifest.Objects(), name) { // the log start offset has passed it
 			since = max(since, t.states[len(t.states)-1].at)
 		}
