@@ -129,6 +129,9 @@ func (n *Node) SwapDisk(d *disksim.Disk) *disksim.Disk {
 		panic("the disk of a running node was swapped")
 	}
 	old := n.disk
+	if n.off { // A disk holds its machine's boot ID, which must differ when the disk returns.
+		old.PowerOn()
+	}
 	n.disk = d
 	return old
 }
