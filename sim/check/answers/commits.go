@@ -44,6 +44,8 @@ type position struct {
 
 // commit is an offset that a client committed, or deletedOffset.
 type commit struct {
+	// byName is the partition that its topic's name was taken to mean, or zero if the request had an ID.
+	byName partitionID
 	offset int64
 	sent   int64
 	// done is when the commit was known to have taken effect, because it was acknowledged or its
@@ -74,12 +76,15 @@ const deletedOffset = -1
 func (c *commits) forget(group string) { c.forgotten[group] = true }
 
 func (c *commits) begin(e *requests.Exchange, group, topic string, id topicID, index int32, offset int64) *commit {
-	id, known := c.topic(topic, id)
+	resolved, known := c.topic(topic, id)
 	if !known {
 		c.forget(group)
 	}
 	one := &commit{offset: offset, sent: e.Sent}
-	key := position{group, partitionID{id, index}}
+	key := position{group, partitionID{resolved, index}}
+	if resolved != id {
+		one.byName = key.partitionID
+	}
 	c.of[key] = append(c.of[key], one)
 	return one
 }
@@ -131,7 +136,7 @@ func (c *commits) onTxnCommitPartitions(e *requests.Exchange, resp *kmsg.TxnOffs
 	kept := e.Kept.(keptInTransaction)
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if one := kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 {
+			if one := kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 && !c.mayHaveMissed(e, one) {
 				c.open[kept.TransactionalID] = append(c.open[kept.TransactionalID], one)
 			}
 		}
@@ -152,11 +157,16 @@ func (c *commits) committed(e *requests.Exchange, resp *kmsg.OffsetCommitRespons
 	kept := e.Kept.(keptCommit).all
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if one := kept[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 {
+			if one := kept[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 && !c.mayHaveMissed(e, one) {
 				one.done = e.Answered
 			}
 		}
 	}
+}
+
+// mayHaveMissed reports whether a commit may have gone to a newer topic with the same name.
+func (c *commits) mayHaveMissed(e *requests.Exchange, one *commit) bool {
+	return one.byName != (partitionID{}) && c.mayLack(e, one.byName)
 }
 
 func (c *commits) onDeleteRequest(e *requests.Exchange, req *kmsg.OffsetDeleteRequest) {
