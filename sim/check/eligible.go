@@ -14,6 +14,8 @@ import (
 // data must no longer be an eligible leader replica when it rejoins the cluster.
 type eligible struct {
 	lost map[string]int // nodes that lost data, with their process count at that time
+	// returned holds when each of them first started after that.
+	returned map[string]clock.Time
 	// cleanlyStopped marks the nodes whose last process shut down cleanly, so that all their data
 	// is on disk.
 	cleanlyStopped map[string]bool
@@ -57,18 +59,22 @@ func (v *View) checkEligible(node string, at clock.Time) {
 	}
 }
 
-// wasIneligibleSinceRestart reports whether a node has been in neither the ISR nor the ELR since its last
-// unclean start.
+// wasIneligibleSinceRestart reports whether a node has been in neither the ISR nor the ELR since its first
+// start after a loss, or has joined the ISR from outside since then.
 func (v *View) wasIneligibleSinceRestart(node string, p history.Partition) bool {
-	since, restarted := v.restarted[node]
+	since, restarted := v.returned[node]
+	joined := false
 	for epoch := v.partitions[p].line.PartitionEpoch; restarted && epoch >= 0; epoch-- {
 		report, known := v.byEpoch[epochKey{p, epoch}]
-		if known && report.at < since {
-			break
-		}
-		if known && !includesNode(slices.Concat(report.line.ISR, report.line.ELR), node) {
+		outside := !includesNode(slices.Concat(report.line.ISR, report.line.ELR), node)
+		switch {
+		case !known:
+		case report.at < since:
+			return outside && joined
+		case outside:
 			return true
 		}
+		joined = joined || includesNode(report.line.ISR, node)
 	}
 	return false
 }

@@ -106,6 +106,7 @@ func TestNodeThatLostRecordsMustNotBeEligible(t *testing.T) {
 		return string(text)
 	}
 	serving, ready := `{"event":"serving","leader":-1}`, `{"event":"ready","leader":-1}`
+	inSync := strings.Replace(line(3), `"isr":[1]`, `"isr":[1,2]`, 1)
 	for _, test := range []struct {
 		name  string
 		lines []string
@@ -116,6 +117,7 @@ func TestNodeThatLostRecordsMustNotBeEligible(t *testing.T) {
 		{"it lost nothing since", []string{serving, line(2), ready, line(3, 2), ready}, false},
 		{"it became eligible again", []string{serving, line(2), line(4, 2), ready}, false},
 		{"it was ineligible only before the restart", []string{line(2), serving, line(4, 2), ready}, true},
+		{"it caught up, and crashed before it was ready", []string{line(2), serving, inSync, serving, line(4, 2), ready}, false},
 		{"it was ready before", []string{line(2, 2), ready}, false},
 	} {
 		var found reported
