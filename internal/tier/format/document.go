@@ -33,8 +33,6 @@ func UnlessDamaged[T any](download func() (T, error)) (none T, _ error) {
 // DocumentBytesMax limits the size of a document that is read.
 const DocumentBytesMax = 512 << 20
 
-// documentVersion is not covered by the checksum. A later version must compute its checksum differently,
-// so that it can be told from a damaged digit.
 const documentVersion = 1
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -56,11 +54,10 @@ func documentHeader(kind string, body []byte) string {
 func DecodeDocument(kind string, content []byte, value any) error {
 	header, body, _ := bytes.Cut(content, []byte("\n"))
 	var version int
-	var checksum uint32
-	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, &checksum); err != nil {
+	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, new(uint32)); err != nil {
 		return fmt.Errorf("%w: it does not start with the header of a %s", ErrCorrupt, kind)
 	}
-	if version != documentVersion && checksum != crc32.Checksum(body, castagnoli) {
+	if version != documentVersion {
 		return fmt.Errorf("the %s has format version %d, but this release reads only version %d", kind, version, documentVersion)
 	}
 	if string(header) != documentHeader(kind, body) {

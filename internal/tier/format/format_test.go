@@ -141,13 +141,13 @@ func TestDocumentHeader(t *testing.T) {
 		t.Fatalf("got %q, want a header and %s", content, body)
 	}
 	for change, want := range map[[2]string]string{
-		{string(content[:24]), "odradek index 2 00000000"}: "format version 2",
-		{"index", "page"}: "does not start with the header",
-		{"70", "71"}:      "checksum mismatch",
+		{"index 1", "index 2"}: "format version 2",
+		{"index", "page"}:      "does not start with the header",
+		{"70", "71"}:           "checksum mismatch",
 	} {
 		_, err := DecodeIndex([]byte(strings.ReplaceAll(string(content), change[0], change[1])))
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("with %q instead of %q, got the error %v, want one about %q", change[1], change[0], err, want)
+		if !IsDamage(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("with %q instead of %q, got the error %v, want damage and %q", change[1], change[0], err, want)
 		}
 	}
 }
@@ -158,8 +158,8 @@ func TestEveryFlippedBitOfADocumentIsDetected(t *testing.T) {
 		testutil.Must(t, err)
 		for bit := range 8 * len(content) {
 			content[bit/8] ^= 1 << (bit % 8)
-			if err := DecodeDocument("index", content, new(int)); !IsDamage(err) {
-				t.Fatalf("%q has the error %v, want damage", content, err)
+			if DecodeDocument("index", content, new(int)) == nil {
+				t.Fatalf("%q is accepted", content)
 			}
 			content[bit/8] ^= 1 << (bit % 8)
 		}

@@ -2,6 +2,7 @@ package format
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math"
@@ -69,11 +70,14 @@ func (x *Index) Size() int64 {
 	return last.Position + last.Size
 }
 
-// DecodeIndex parses an .index object.
+// DecodeIndex parses an .index object. An unknown version counts as damage, because no checksum covers
+// the version, and an index can be written again.
 func DecodeIndex(content []byte) (*Index, error) {
 	x := &Index{}
-	if err := DecodeDocument("index", content, x); err != nil {
+	if err := DecodeDocument("index", content, x); errors.Is(err, ErrCorrupt) {
 		return nil, err
+	} else if err != nil {
+		return nil, fmt.Errorf("%w: %v", ErrCorrupt, err)
 	}
 	var position, next int64
 	for i, c := range x.Chunks {
