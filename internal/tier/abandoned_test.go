@@ -426,6 +426,34 @@ func TestAdoptionRejectsAppendsOnlyIfTheManifestEndsAfterTheLog(t *testing.T) {
 	}
 }
 
+// A former leader's deletions may take effect after an unclean election.
+func TestAdoptionSurvivesTheDeletionOfAnUncommittedUpload(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(10)
+		f.flush()
+		before, committed := f.state(), f.keys("")
+		f.append(-1, 1, "only in the store")
+		f.flush()
+		f.leader.Stop()
+		pass(1)
+		uploaded := slices.DeleteFunc(f.keys(""), func(key string) bool { return slices.Contains(committed, key) })
+		testutil.Must(t, f.log.TruncateTo(before.End))
+		f.locked(func() { f.tier = before })
+		f.elect()
+		pass(2)
+		m, err := f.leader.manifest(f.state())
+		testutil.Must(t, err)
+		if m.End != before.End+1 {
+			t.Fatalf("the tier ends at %d, want %d", m.End, before.End+1)
+		}
+		for _, name := range m.Objects() {
+			if slices.Contains(uploaded, partition.Prefix()+name) {
+				t.Errorf("the adopted manifest needs %s, which the former leader may delete", name)
+			}
+		}
+	})
+}
+
 func TestAdoptionAbortsTransactionsThatNoCoordinatorKnows(t *testing.T) {
 	withFixture(t, nil, func(t *testing.T, f *fixture) {
 		f.append(7, 1, "ends after the upload")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
@@ -91,7 +92,13 @@ func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) 
 			"To adopt it, set retention.ms=%d and retention.bytes=%d again", l.partition.Prefix(), m.Name, was.Ms, was.Bytes)
 	}
 	l.node.cfg.Logger.Warn("adopting a manifest that is newer than the metadata", "partition", l.String(), "manifest", m.Name, "committedVersion", st.Tier.Version)
+	mayBeGarbage := m.Version <= st.Tier.Version+1 && m.End > st.Log.EndOffset()
 	m = m.Successor(max(m.Version, st.Tier.Version)+1, l.epoch)
+	if mayBeGarbage {
+		if err := l.copySegments(m, st.Tier.End); err != nil {
+			return false, err
+		}
+	}
 	if end := st.Log.EndOffset(); m.End > end {
 		if err := l.endProducers(m, end); err != nil {
 			return false, fmt.Errorf("the producers of the adopted manifest: %w", err)
@@ -102,6 +109,35 @@ func (l *Leader) adopt(committed, m *format.Manifest) (adopted bool, err error) 
 	}
 	err = l.commitManifest(st.Tier, m)
 	return err == nil, err
+}
+
+// copySegments replaces the segments of m from an offset on by copies in this leader's epoch. The former
+// leader may still delete the originals if they were never committed, as after an unclean election.
+// A lost index is rebuilt after the adoption.
+func (l *Leader) copySegments(m *format.Manifest, from int64) error {
+	at := m.SegmentAt(from)
+	copies := slices.Clone(m.Segments[at:])
+	for i, s := range m.Segments[at:] {
+		index, err := format.UnlessDamaged(func() (*format.Index, error) { return format.LoadIndex(l.ctx, l.node.store, l.partition, s) })
+		if err != nil {
+			return err
+		}
+		l.schedule.sweepAt = time.Time{} // the copies are garbage unless they are committed
+		copies[i].Stem = format.NewStem(s.Base, l.epoch)
+		prefix := l.partition.Prefix()
+		err = l.node.store.Copy(l.ctx, prefix+s.Stem+format.LogSuffix, prefix+copies[i].Stem+format.LogSuffix)
+		if err == nil && index != nil {
+			err = format.SaveIndex(l.ctx, l.node.store, l.partition, copies[i], index)
+		}
+		if err != nil {
+			return fmt.Errorf("copy the segment %s: %w", s.Stem, err)
+		}
+	}
+	if len(copies) > 0 {
+		m.ReplaceFrom(at, copies)
+	}
+	m.DetachPages()
+	return nil
 }
 
 // keepsLogReadable reports whether the local records stay readable if m is adopted. The replica sets its

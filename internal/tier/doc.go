@@ -16,7 +16,7 @@
 //     committed before the objects that it omits are deleted.
 //   - A leader deletes only objects of its own or an earlier epoch, and only while none of its
 //     proposals has an unknown outcome. No later manifest can refer to such an object, so deletion
-//     does not depend on any clock.
+//     does not depend on any clock. A leader that adopts such a manifest copies its segments.
 //   - The metadata proves only that an object once existed. A replica deletes local records after
 //     it, or the leader just before, has read them back from the store ([Confirmer]).
 //
