@@ -262,6 +262,21 @@ func TestFollowerRedirectsATieredOffsetThatItHasNotReached(t *testing.T) {
 	})
 }
 
+func TestFollowerReportsNoHighWatermarkBeforeTheLogStart(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b", "c")
+		c.flush(1)
+		follower := c.partition(2)
+		follower.mu.Lock()
+		follower.tier.Start, follower.tier.End = 5, 10 // as if it had fallen behind
+		follower.mu.Unlock()
+		if got := c.consumerFetch(2, 5); got.Err != nil || got.HighWatermark != 5 || got.LastStableOffset != 5 {
+			c.t.Errorf("the follower returned %+v, want the high watermark and last stable offset 5", got)
+		}
+	})
+}
+
 func TestFollowerKeepsItsLogStartWhenTieringIsEnabled(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.settings.Retention = TopicRetention{Delete: true, Limits: cleaner.Retention{Ms: -1, Bytes: -1}}
