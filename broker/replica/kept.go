@@ -240,6 +240,41 @@ func (m *Manager) keepFound(img *metadata.Image) {
 	}
 }
 
+// keepUncreated creates empty kept logs for the partitions that were deleted before this node could
+// create them. Otherwise a later process would take them for erased. It must precede recordCreated.
+func (m *Manager) keepUncreated(img *metadata.Image, delta *metadata.Delta) {
+	working := slices.IndexFunc(m.dirs, func(d *logDir) bool { return d.failed() == nil })
+	for _, id := range kept.Changed(delta) {
+		topic := kept.Find(img, id)
+		for index := range topic.Partitions() {
+			l := &location{identity: identity{m, topic.Name(), id, index}, deleted: make(chan struct{})}
+			if d, _ := m.kept.locate(l.key()); d != nil || working < 0 || !topic.IsKept() || l.mayHaveErased() || !slices.Contains(topic.Partition(index).Replicas, m.cfg.NodeID) {
+				continue
+			}
+			l.dataDir = m.dirs[working]
+			m.kept.setClosing(l, true)
+			l.dataDir.jobs.add(l.createKept)
+			m.creations.add(func() {
+				select {
+				case <-l.deleted:
+				case <-m.ctx.Done():
+				}
+			})
+		}
+	}
+}
+
+func (l *location) createKept() {
+	m, dir := l.manager, l.dataDir.path+"/"+commitlog.DirName(commitlog.DirKept, l.topic, l.index)
+	defer close(l.deleted)
+	defer m.kept.setClosing(l, false)
+	if err := errors.Join(createLogDir(m.cfg.Disk, dir, l.topicID), l.dataDir.root.sync()); err != nil {
+		m.cfg.Logger.Warn("creating a deleted topic's log failed", "dir", dir, "error", errors.Join(err, commitlog.RemoveDir(m.cfg.Disk, dir)))
+		return
+	}
+	m.addKept(l.key(), asideLog{dataDir: l.dataDir, dir: dir})
+}
+
 // mayHaveErased reports whether a missing log of a restored partition may have been erased. That requires a
 // process that had the log, and knew of the deletion. If none had it, the node learned of the partition
 // only with its deletion, or stopped before it could create the log. If none knew, and the machine lost

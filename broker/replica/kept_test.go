@@ -17,11 +17,12 @@ func (c *cluster) deleteAndKeep(id metadata.UUID) {
 	c.delete(id)
 }
 
-// keep adds the records of a kept topic to the metadata.
-func (c *cluster) keep(topic *metadata.Topic) {
+// keep adds the records of a kept topic with one partition to the metadata.
+func (c *cluster) keep(topic *metadata.Topic, replicas ...int32) {
+	partitions := []kept.Partition{{Replicas: replicas}}
 	c.change(func(img *metadata.Image) {
 		img.Configs = copyMap(img.Configs)
-		for _, record := range kept.KeepRecords(topic, nil, make([]kept.Partition, 1), 0, math.MaxInt64) {
+		for _, record := range kept.KeepRecords(topic, nil, partitions, 0, math.MaxInt64) {
 			config := record.(*metadata.ConfigRecord)
 			img.Configs[config.Resource] = copyMap(img.Configs[config.Resource])
 			img.Configs[config.Resource][config.Key] = config.Value
@@ -85,6 +86,23 @@ func TestLogThatIsNewerThanTheProcessDoesNotCountAsErased(t *testing.T) {
 		if c.nodes[1].manager.hosted(topicID, 0).restored {
 			t.Error("the log counts as erased")
 		}
+	})
+}
+
+// The next process can't tell that this one never had the log.
+func TestLogIsKeptIfTheNodeLearnsOfItsTopicWithTheDeletion(t *testing.T) {
+	testCluster(t, 2, func(c *cluster) {
+		c.keep(&metadata.Topic{ID: topicID, Name: "t"}, 1)
+		c.settle()
+		c.nodes[1].crash(true)
+		c.nodes[1].start()
+		c.settle()
+		c.nodes[1].wantEntries("data/t-0.ID-kept", "data")
+		c.nodes[2].wantEntries("", "data")
+
+		c.create(topicID, 1)
+		c.nodes[1].wantEntries("data/t-0", "data")
+		c.produce(1, -1, "a", 1).want(t, nil)
 	})
 }
 
