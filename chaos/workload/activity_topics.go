@@ -110,7 +110,7 @@ func (t *sharedTopic) recreate(ctx context.Context, changes int, config map[stri
 // restore gives the name back to a deleted incarnation.
 func (t *sharedTopic) restore(ctx context.Context, changes int, id kadm.TopicID, nth int) error {
 	for _, transactionID := range t.transactionIDs {
-		for t.mayBeCommitting(ctx, transactionID) {
+		for t.mayCommit(ctx, transactionID) {
 			if !pause.For(ctx, retryBackoffMax/2) {
 				return fmt.Errorf("restore topic %s: the transaction of %s has not completed", t.name, transactionID)
 			}
@@ -125,15 +125,15 @@ func (t *sharedTopic) restore(ctx context.Context, changes int, id kadm.TopicID,
 	return nil
 }
 
-// mayBeCommitting reports whether the markers of a committed transaction may be missing in the topic. A
-// restore would abort its records, so `odradek undo` tells the operator to wait.
-func (t *sharedTopic) mayBeCommitting(ctx context.Context, id string) bool {
+// mayCommit reports whether a transaction in the topic may yet commit, or lack its markers. A restore would
+// abort its records, so `odradek undo` tells the operator to wait.
+func (t *sharedTopic) mayCommit(ctx context.Context, id string) bool {
 	described, err := t.renewer.admin.DescribeTransactions(ctx, id)
 	txn := described[id]
 	if err != nil || txn.Err != nil {
 		return !errors.Is(txn.Err, kerr.TransactionalIDNotFound)
 	}
-	return txn.State == "PrepareCommit" && len(txn.Topics[t.name]) > 0
+	return (txn.State == "Ongoing" || txn.State == "PrepareCommit") && len(txn.Topics[t.name]) > 0
 }
 
 // settleOnceKnown settles an incarnation when every node reports it, which a node that is down delays.
