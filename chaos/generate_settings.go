@@ -33,6 +33,8 @@ var brokerConditions = []struct {
 	{"group.consumer.*", func(p *Plan) bool { return len(p.groupsOf(ConsumerProtocol)) > 0 }},
 	{"group.streams.*", func(p *Plan) bool { return len(p.groupsOf(StreamsProtocol)) > 0 }},
 	{"group.* offset*", func(p *Plan) bool { return len(p.GroupNames())+len(p.Shares)+len(p.Copiers) > 0 }},
+	// An activity's groups have too many members for the smallest segments.
+	{"offsets.topic.segment.bytes", func(p *Plan) bool { return p.Activity == nil }},
 	{clusterTimingKeys, (*Plan).setsTimeouts},
 	{"transaction*", (*Plan).Transacts},
 	{leaderRecoveryKey, func(p *Plan) bool { return len(p.Left()) == 0 }},
