@@ -20,7 +20,7 @@ func (p *Partition) verifyFetch(req *FetchRequest, result *FetchResult, end int6
 			p, req.ReplicaID, req.CurrentLeaderEpoch, p.life.State(), p.leaderID, p.leaderEpoch)
 	}
 	logStart, logEnd := p.startSeenBy(req), p.log.EndOffset()
-	if mark := max(p.highWatermark, logStart); result.HighWatermark != mark || result.LogStartOffset != logStart || result.LastStableOffset > mark {
+	if result.HighWatermark != max(p.highWatermark, logStart) || result.LogStartOffset != logStart || result.LastStableOffset > p.highWatermark {
 		return invariant.Violated("replica/fetch-reports-offsets", "%s: reporting log start %d, last stable offset %d and high watermark %d; the log starts at %d with high watermark %d",
 			p, result.LogStartOffset, result.LastStableOffset, result.HighWatermark, logStart, p.highWatermark)
 	}
@@ -44,8 +44,6 @@ func (p *Partition) verifyFetch(req *FetchRequest, result *FetchResult, end int6
 		limit = p.highWatermark
 	case req.Isolation == Committed && p.audit.damaged.Load():
 		limit = min(end, p.highWatermark)
-	case req.Isolation == Committed && p.lead == nil && result.LastStableOffset == logStart:
-		limit = min(logStart, p.lastStableOffset())
 	case req.Isolation == Committed:
 		limit = result.LastStableOffset
 	}

@@ -59,7 +59,7 @@ func (tr *tiering) prepareTieredFetch(req *FetchRequest) (FetchResult, int64, *k
 	result.LogStartOffset = tr.logStart()
 	if tr.lead == nil {
 		// A follower can learn of the start before it has fetched that far.
-		result.HighWatermark, result.LastStableOffset = max(result.HighWatermark, result.LogStartOffset), max(result.LastStableOffset, result.LogStartOffset)
+		result.HighWatermark = max(result.HighWatermark, result.LogStartOffset)
 		failed.LogStartOffset = result.LogStartOffset // see prepareFetch
 	}
 	localStart, end, _ := tr.log.Bounds()

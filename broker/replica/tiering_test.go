@@ -271,8 +271,8 @@ func TestFollowerReportsNoHighWatermarkBeforeTheLogStart(t *testing.T) {
 		follower.mu.Lock()
 		follower.tier.Start, follower.tier.End = 5, 10 // as if it had fallen behind
 		follower.mu.Unlock()
-		if got := c.consumerFetch(2, 5); got.Err != nil || got.HighWatermark != 5 || got.LastStableOffset != 5 {
-			c.t.Errorf("the follower returned %+v, want the high watermark and last stable offset 5", got)
+		if got := c.consumerFetch(2, 5); got.Err != nil || got.HighWatermark != 5 || got.LastStableOffset != 3 {
+			c.t.Errorf("the follower returned %+v, want the high watermark 5 and its own last stable offset 3", got)
 		}
 	})
 }
