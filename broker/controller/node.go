@@ -272,7 +272,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 		c.health.record(resp, version)
 		c.catchUp(ctx, sentAt, version)
 		session := sessionTimeoutOf(resp, c.cfg.SessionTimeout)
-		pause := min(c.cfg.HeartbeatInterval, session/2)
+		pause, expiry := min(c.cfg.HeartbeatInterval, session/2), sentAt.Add(session)
 		if c.defaultSession {
 			session, pause = min(session, shortLease), min(pause, shortLease/3)
 		}
@@ -302,7 +302,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 				image, imageChanged = c.dispatch.changed()
 				waiting = !c.wantsHeartbeat(image, wantFence)
 			case <-interval.C:
-				if waiting = buggify.Fires(buggify.SkipHeartbeat); waiting {
+				if waiting = buggify.Fires(buggify.SkipHeartbeat) && time.Until(expiry) > pause*3/2; waiting {
 					interval.Reset(pause)
 				}
 			case <-ctx.Done():

@@ -24,7 +24,7 @@ const (
 	SipFetched Point = "sip-fetched"
 	// FetchLittle: a leader returns the minimum amount of data for a fetch.
 	FetchLittle Point = "fetch-little"
-	// SkipHeartbeat: a node does not send the heartbeat that is due.
+	// SkipHeartbeat: a node does not send the heartbeat that is due, if the next one still renews its session.
 	SkipHeartbeat Point = "skip-heartbeat"
 	// LateMetadata: a metadata change is delivered late to the node's components (Rest).
 	LateMetadata Point = "late-metadata"
