@@ -392,7 +392,8 @@ func (p *Partition) followerFetched(f *progress, req *FetchRequest) {
 		p.readers.unparkEach(p.readers.parked.consumers) // they can be redirected to this follower from now on
 	}
 	f.fetched(req.Offset, req.LogStartOffset, p.log.EndOffset(), req.ReplicaEpoch, now)
-	if f.logEndOffset != before {
+	f.stalled = req.Offset == before && req.Offset < p.log.EndOffset() && !p.quotas.leaderThrottled
+	if f.logEndOffset != before || f.stalled {
 		p.advanceHighWatermark(now)
 	}
 	if f.logEndOffset < before {

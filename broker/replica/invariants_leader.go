@@ -161,7 +161,7 @@ func (l *leaderState) committable(end int64, counts func(*progress) bool) int64 
 
 // keepsUp reports whether the high watermark waits for a follower outside the ISR.
 func (p *Partition) keepsUp(f *progress, img *metadata.Image, now time.Time) bool {
-	return !f.caughtUpAt.IsZero() && now.Sub(f.caughtUpAt) <= p.manager.cfg.ReplicaLagTimeMax && isEligible(img, f.id, f.brokerEpoch) && !p.shuns(f.id)
+	return !f.stalled && !f.caughtUpAt.IsZero() && now.Sub(f.caughtUpAt) <= p.manager.cfg.ReplicaLagTimeMax && isEligible(img, f.id, f.brokerEpoch) && !p.shuns(f.id)
 }
 
 func isEligible(img *metadata.Image, id int32, brokerEpoch int64) bool {

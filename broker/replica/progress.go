@@ -19,6 +19,9 @@ type progress struct {
 	fetchedAt time.Time
 	// advancedAt is the time of the last fetch that changed logEndOffset.
 	advancedAt time.Time
+	// stalled is set if the last fetch repeated an offset although the leader has records there, as
+	// on a full disk.
+	stalled bool
 	// caughtUpAt is the latest time at which the follower is known to have had the leader's whole
 	// log. Invariant: caughtUpAt <= fetchedAt, except that ISR members start with the time at which
 	// the epoch began.

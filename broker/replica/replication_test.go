@@ -359,6 +359,25 @@ func TestNewPartitionIsFetchedImmediately(t *testing.T) {
 	})
 }
 
+// The controller removes a follower with a full disk from the ISR, but it continues to fetch.
+func TestFollowerThatCannotAppendHoldsUpNoWriteOutsideTheISR(t *testing.T) {
+	testCluster(t, 3, func(c *cluster) {
+		c.create(topicID, 1, 2, 3)
+		c.produce(1, -1, "a", 1).want(t, nil)
+		c.settle()
+		c.stall(3)
+		waiting := c.produce(1, -1, "b", 1)
+		c.update(func(p *metadata.Partition) { p.ISR = []int32{1, 2} })
+		waiting.want(t, nil)
+		req := consumer(1)
+		req.ReplicaID, req.ReplicaEpoch, req.Isolation = 3, c.nodes[3].BrokerEpoch(), LogEnd
+		if got := c.partition(1).Fetch(req); got.Err != nil {
+			t.Fatal(got.Err)
+		}
+		c.produce(1, -1, "c", 1).want(t, nil)
+	})
+}
+
 func TestFullDiskRejectsAppendsAndRecovers(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {
 		c.create(topicID, 1, 2)

@@ -13,6 +13,7 @@ import "time"
 //   - A follower that is being added counts as a member; see isrState.inMaximal.
 //   - An eligible follower that is keeping up counts too. Otherwise the high watermark of a busy
 //     partition would be ahead of that follower at every fetch, and it could never join the ISR.
+//     A stalled one does not count, because nothing could remove it.
 func (l *leaderState) highWatermark(localEnd int64, now time.Time, lagMax time.Duration, eligible eligibility) int64 {
 	if l.underMinISR() {
 		return -1
@@ -22,7 +23,7 @@ func (l *leaderState) highWatermark(localEnd int64, now time.Time, lagMax time.D
 		if f.logEndOffset >= mark {
 			continue
 		}
-		if l.isr.inMaximal(f.id) || f.caughtUp(localEnd, now, lagMax) && eligible(f.id, f.brokerEpoch) {
+		if l.isr.inMaximal(f.id) || !f.stalled && f.caughtUp(localEnd, now, lagMax) && eligible(f.id, f.brokerEpoch) {
 			mark = f.logEndOffset
 		}
 	}
