@@ -23,10 +23,12 @@ type Offices struct {
 	terms   int32 // the latest term of the quorum
 	leaders map[history.Partition]guest.Line
 	elected map[history.Partition]bool // an operator has asked for the preferred leader
-	deleted map[string]bool            // topic IDs
-	refused map[int]bool               // nodes that have refused connections
-	closed  map[int]period             // each node's latest uninterrupted time without new connections
-	over    bool                       // the check no longer applies
+	tiered  map[history.Partition]bool
+	damaged bool            // the object store has lost records, or returned damaged ones
+	deleted map[string]bool // topic IDs
+	refused map[int]bool    // nodes that have refused connections
+	closed  map[int]period  // each node's latest uninterrupted time without new connections
+	over    bool            // the check no longer applies
 }
 
 type period struct{ from, to chaos.Duration }
@@ -39,6 +41,7 @@ func NewOffices(plan *chaos.Plan, report Reporter) *Offices {
 	o := &Offices{
 		from: clock.Time(plan.Phases.Calm), until: clock.Time(plan.Phases.HealEnd()), report: report, over: !plan.Gentle(),
 		leaders: map[history.Partition]guest.Line{}, elected: map[history.Partition]bool{}, refused: map[int]bool{}, closed: map[int]period{}, deleted: map[string]bool{},
+		tiered: map[history.Partition]bool{},
 	}
 	if plan.Activity != nil {
 		o.steps = plan.Activity.Steps
@@ -52,6 +55,7 @@ func NewOffices(plan *chaos.Plan, report Reporter) *Offices {
 //   - A node's connections are reset while it refuses new ones. It then looks dead to all others.
 //   - A node accepts no connections for unreachableTime. Followers that reconnect can't reach it.
 func (o *Offices) Began(f chaos.Fault, nodes []int, controller int) {
+	o.damaged = o.damaged || f.Kind == chaos.StoreCorrupt || f.Kind.DestroysObjects()
 	for _, number := range nodes {
 		o.over = o.over || f.Kind == chaos.NoConnects && number == controller || f.Kind == chaos.Reset && o.refused[number]
 		o.refused[number] = o.refused[number] || f.Kind == chaos.NoConnects && f.Params.Refuse
@@ -83,6 +87,8 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		o.terms = max(o.terms, line.LeaderEpoch)
 	case guest.EventDeleted:
 		o.deleted[line.TopicID] = true
+	case guest.EventTier:
+		o.tiered[history.Partition{Topic: line.Topic, Index: line.Partition}] = true
 	case guest.EventPartition:
 		p := history.Partition{Topic: line.Topic, Index: line.Partition}
 		key := history.Partition{Topic: line.Topic + line.TopicID, Index: line.Partition} // a recreated topic has new leaders
@@ -94,7 +100,8 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		moved := slices.Contains(before.Replicas, before.Leader) && !slices.Contains(line.Replicas, before.Leader) // by the balancer
 		o.elected[p] = o.elected[p] || o.requestsElection(at, before)
 		elected := o.elected[p] && slices.Index(line.Replicas, line.Leader) == 0
-		if known && line.Leader != before.Leader && !restored && !moved && !elected && at > o.from {
+		yielded := o.damaged && o.tiered[p] // to a replica that can upload the records again
+		if known && line.Leader != before.Leader && !restored && !moved && !elected && !yielded && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
 		o.leaders[key] = line

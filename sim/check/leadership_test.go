@@ -97,3 +97,28 @@ func TestOperatorMayElectThePreferredLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderMayYieldToRepairTheObjectStore(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault  chaos.Kind
+		tiered string
+		found  int
+	}{
+		"damaged downloads":     {chaos.StoreCorrupt, "t", 0},
+		"lost objects":          {chaos.StoreLose, "t", 0},
+		"a slow store":          {chaos.StoreSlow, "t", 1},
+		"a topic without tiers": {chaos.StoreLose, "other", 1},
+	} {
+		var found reported
+		fault := chaos.Fault{Kind: test.fault}
+		o := NewOffices(&chaos.Plan{Phases: chaos.Phases{Calm: 10, Heal: 20}, Schedule: chaos.Schedule{fault}}, &found)
+		o.Take("node-1", 20, guest.Line{Event: guest.EventTier, Topic: test.tiered})
+		o.Began(fault, nil, 1)
+		for epoch, leader := range []int32{1, 2} {
+			o.Take("node-1", 20, guest.Line{Event: guest.EventPartition, Topic: "t", PartitionEpoch: int32(epoch), Leader: leader})
+		}
+		if len(found) != test.found {
+			t.Errorf("%s: got the violations %v, want %d", name, found, test.found)
+		}
+	}
+}
