@@ -26,6 +26,7 @@ type Builder struct {
 	AcceptsEpoch func(record.Batch) bool
 
 	chunkBytes int64
+	emptiedMs  int64 // the greatest timestamp of a batch without records
 }
 
 // NewBuilder starts a segment for the offsets from base up to next, which the leader of the given
@@ -64,6 +65,9 @@ func (b *Builder) Add(batch record.Batch) error {
 	b.Epochs = b.Epochs.With(Epoch{batch.PartitionLeaderEpoch(), batch.BaseOffset()})
 	b.Segment.Size += int64(len(batch))
 	b.Segment.MaxTimestamp = max(b.Segment.MaxTimestamp, c.MaxTimestamp)
+	if batch.NumRecords() == 0 && batch.MaxTimestamp() > b.emptiedMs {
+		b.emptiedMs, b.Segment.CreatedMs = batch.MaxTimestamp(), batch.MaxTimestamp()
+	}
 	b.Next = c.Next
 	return nil
 }

@@ -16,7 +16,9 @@ type Segment struct {
 	Base int64 `json:"base"`
 	Next int64 `json:"next"`
 	Size int64 `json:"size"`
-	// MaxTimestamp is the greatest timestamp of a record, or -1. CreatedMs is the time of the upload.
+	// MaxTimestamp is the greatest timestamp of a record, or -1, in which case retention counts from
+	// CreatedMs. That is the greatest timestamp of a batch that compaction has emptied, or else the
+	// time of the upload.
 	MaxTimestamp int64 `json:"max_timestamp"`
 	CreatedMs    int64 `json:"created_ms"`
 }
