@@ -15,6 +15,7 @@ type nodeCopy struct {
 	fault   int    // index in the schedule
 	number  int    // the original node
 	layout  Layout // shared by the copies of one fault
+	foreign bool   // the original had another node's disk, so the copy must refuse to run
 }
 
 // StartCopies implements chaos.Copies.
@@ -32,7 +33,7 @@ func (t *Target) StartCopies(act chaos.Act) error {
 		if err != nil {
 			return err
 		}
-		c := &nodeCopy{machine, act.Index, number, layout}
+		c := &nodeCopy{machine, act.Index, number, layout, t.Foreign(t.node(number))}
 		t.copies = append(t.copies, c)
 		t.Copies.Add(machine.Name())
 		t.restartCopy(c, act.Fault.Params.Every)
@@ -59,9 +60,12 @@ func (t *Target) startCopy(c *nodeCopy) {
 // CopyEnded is called when the process of a copy has exited. If that was a quorum recovery that
 // succeeded, it starts the broker.
 func (t *Target) CopyEnded(n *host.Node, exit host.Exit) {
-	t.Copies.Ended(n.Name(), t.Simulation.Now(), exit)
 	for _, c := range t.copies {
-		if c.machine == n && c.layout.recovering[c.number] && exit.Reason == host.Exited && exit.Code == 0 {
+		if c.machine != n || c.foreign {
+			continue
+		}
+		t.Copies.Ended(n.Name(), t.Simulation.Now(), exit)
+		if c.layout.recovering[c.number] && exit.Reason == host.Exited && exit.Code == 0 {
 			delete(c.layout.recovering, c.number)
 			t.startCopy(c)
 		}
