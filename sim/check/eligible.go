@@ -16,6 +16,8 @@ type eligible struct {
 	lost map[string]int // nodes that lost data, with their process count at that time
 	// returned holds when each of them first started after that.
 	returned map[string]clock.Time
+	// rejoined holds when each node last registered after a loss.
+	rejoined map[string]clock.Time
 	// cleanlyStopped marks the nodes whose last process shut down cleanly, so that all their data
 	// is on disk.
 	cleanlyStopped map[string]bool
@@ -43,6 +45,7 @@ func (v *View) checkEligible(node string, at clock.Time) {
 		return
 	}
 	delete(v.lost, node)
+	v.rejoined[node] = at
 	if v.rollingBack {
 		return
 	}
@@ -57,6 +60,13 @@ func (v *View) checkEligible(node string, at clock.Time) {
 				node, p, line.PartitionEpoch, line.ISR, line.ELR)
 		}
 	}
+}
+
+// lossUnreported reports whether, at the given time, a node had started after a loss and had not
+// registered yet. An ISR of that time may still include it.
+func (v *View) lossUnreported(node int32, at clock.Time) bool {
+	name := result.NodeName(int(node))
+	return v.returned[name] <= at && at < v.rejoined[name]
 }
 
 // wasIneligibleSinceRestart reports whether a node has been in neither the ISR nor the ELR since its first

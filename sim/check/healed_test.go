@@ -74,6 +74,25 @@ func TestOutageIsPermittedOnlyIfEveryLastReplicaWasHit(t *testing.T) {
 	}
 }
 
+// A controller that starts after a power loss may shrink an ISR before its other members have registered.
+func TestLossCountsUntilItsNodeHasRegistered(t *testing.T) {
+	for registered, want := range map[clock.Time]oracle.Excuse{3: "", 5: oracle.LostLastReplicas} {
+		disk := diskWith(t, "/data/t0-0", nil)
+		c, _ := clusterWith(t, onePlan(), disk, disk, disk)
+		c.View.Plan = c.Plan
+		c.Took(1, step(0, chaos.PowerLoss, false, 3))
+		c.View.Lost([]int{3})
+		c.View.checkReport(nodeReport{"node-3", 2, guest.Line{Event: guest.EventServing}}, nil)
+		c.View.checkReport(nodeReport{"node-3", registered, guest.Line{Event: guest.EventReady, Leader: -1}}, nil)
+		c.View.Take("node-1", 4, []byte(said(0, 1, 2, 1, 2, 3)))
+		c.Took(5, step(1, chaos.WipeDisk, false, 2))
+		c.View.Take("node-1", 6, []byte(said(0, 2, -1, 2)))
+		if got := c.PermittedOutage(t0); got != want {
+			t.Errorf("registered at %d: got the excuse %q, want %q", registered, got, want)
+		}
+	}
+}
+
 func TestOutageIsPermittedIfTheOnlyReplicaThatWasEverInSyncIsLost(t *testing.T) {
 	for want, isr := range map[oracle.Excuse][]int32{oracle.LostLastReplicas: {1}, "": {1, 2}} {
 		disk := diskWith(t, "/data/t0-0", nil)

@@ -50,7 +50,7 @@ func (c *Cluster) lostLastReplicas(p history.Partition) bool {
 	lostLog := false
 	for _, node := range nodes {
 		struck := func(l loss) bool { return l.node == node && l.at >= since }
-		if !slices.ContainsFunc(c.losses, struck) {
+		if !slices.ContainsFunc(c.losses, struck) && !c.View.lossUnreported(node, since) {
 			return false
 		}
 		lostLog = lostLog || slices.ContainsFunc(c.losses, func(l loss) bool { return struck(l) && l.synced })
