@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -270,10 +271,13 @@ func TestCorruptSnapshotHasNoFallback(t *testing.T) {
 		f.WriteAt([]byte{0xff}, at)
 		f.Close()
 	}
+	namesNewest := func(err error) bool {
+		return errors.Is(err, ErrCorrupt) && strings.Contains(err.Error(), "snapshots/"+newest+snapshotSuffix)
+	}
 	flip(newest, 2)
 	for _, id := range []string{newest, older} {
-		if _, _, err := s.Open(id); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("Open(%s) = %v, want ErrCorrupt", id, err)
+		if _, _, err := s.Open(id); !namesNewest(err) {
+			t.Errorf("Open(%s) = %v, want ErrCorrupt with the damaged file", id, err)
 		}
 	}
 	flip(older, 8)
@@ -281,8 +285,8 @@ func TestCorruptSnapshotHasNoFallback(t *testing.T) {
 		t.Errorf("List with a corrupt older snapshot = %+v, want only the newest", metas)
 	}
 	flip(newest, 8)
-	if metas, err := s.List(); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("List with a corrupt newest snapshot = %+v, %v; want ErrCorrupt", metas, err)
+	if metas, err := s.List(); !namesNewest(err) {
+		t.Errorf("List with a corrupt newest snapshot = %+v, %v; want ErrCorrupt with its file", metas, err)
 	}
 	if err := writeSnapshot(s, 3, "state"); err != nil {
 		t.Fatal(err)

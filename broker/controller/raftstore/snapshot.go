@@ -86,7 +86,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	for {
 		s.sequence++
 		id = fmt.Sprintf("%020d-%020d-%d", term, index, s.sequence)
-		if _, err := s.disk.Stat(path.Join(s.dir, id+snapshotSuffix)); err != nil {
+		if _, err := s.disk.Stat(s.pathOf(id)); err != nil {
 			break
 		}
 	}
@@ -143,9 +143,11 @@ func (s *Snapshots) ids() (ids []string, err error) {
 	return ids, err
 }
 
+func (s *Snapshots) pathOf(id string) string { return path.Join(s.dir, id+snapshotSuffix) }
+
 // open reads a snapshot's footer.
 func (s *Snapshots) open(id string) (file env.File, meta *raft.SnapshotMeta, stateCRC uint32, err error) {
-	file, err = s.disk.Open(path.Join(s.dir, id+snapshotSuffix), 0)
+	file, err = s.disk.Open(s.pathOf(id), 0)
 	if err != nil {
 		return nil, nil, 0, err
 	}
@@ -158,7 +160,7 @@ func (s *Snapshots) open(id string) (file env.File, meta *raft.SnapshotMeta, sta
 	})
 	if err = cmp.Or(err, footerErr); err != nil {
 		file.Close()
-		return nil, nil, 0, fmt.Errorf("snapshot %s: %w", id, err)
+		return nil, nil, 0, fmt.Errorf("snapshot %s: %w", s.pathOf(id), err)
 	}
 	return file, meta, stateCRC, nil
 }
@@ -210,7 +212,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	damaged := s.damaged
 	s.mu.Unlock()
 	if compareIDs(id, damaged) < 0 {
-		return nil, nil, fmt.Errorf("%w: snapshot %s, which supersedes %s", ErrCorrupt, damaged, id)
+		return nil, nil, fmt.Errorf("%w: snapshot %s, which supersedes %s", ErrCorrupt, s.pathOf(damaged), id)
 	}
 	file, meta, stateCRC, err := s.open(id)
 	if err != nil {
@@ -230,7 +232,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 			s.damaged = id
 		}
 		s.mu.Unlock()
-		err = fmt.Errorf("%w: snapshot %s: state checksum mismatch", ErrCorrupt, id)
+		err = fmt.Errorf("%w: snapshot %s: state checksum mismatch", ErrCorrupt, s.pathOf(id))
 	}
 	if err != nil {
 		return nil, nil, err
@@ -273,7 +275,7 @@ func (k *sink) Close() error {
 		return errors.Join(err, k.store.disk.Remove(path.Join(k.store.dir, k.meta.ID+temporarySuffix)))
 	}
 	disk, dir := k.store.disk, k.store.dir
-	if err := disk.Rename(path.Join(dir, k.meta.ID+temporarySuffix), path.Join(dir, k.meta.ID+snapshotSuffix)); err != nil {
+	if err := disk.Rename(path.Join(dir, k.meta.ID+temporarySuffix), k.store.pathOf(k.meta.ID)); err != nil {
 		return err
 	}
 	if err := disk.SyncDir(dir); err != nil {
@@ -315,7 +317,7 @@ func (s *Snapshots) reap() error {
 	defer s.mu.Unlock()
 	ids, err := s.ids()
 	for ; err == nil && len(ids) > snapshotsKept; ids = ids[:len(ids)-1] {
-		err = s.disk.Remove(path.Join(s.dir, ids[len(ids)-1]+snapshotSuffix))
+		err = s.disk.Remove(s.pathOf(ids[len(ids)-1]))
 	}
 	return err
 }
