@@ -63,6 +63,9 @@ func (t *sharedTopic) replace(ctx context.Context, s chaos.ActivityStep) error {
 	defer t.replacing.Unlock()
 	r, changes := t.renewer, t.unsettle()
 	id, nth := r.id, t.nth
+	if r.doubts > 0 { // a delayed restore would displace a newer incarnation
+		s.Do = chaos.ActUndo
+	}
 	if err := r.remove(ctx); err != nil {
 		return err
 	}

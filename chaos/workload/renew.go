@@ -85,6 +85,8 @@ type renewer struct {
 	id       kadm.TopicID          // of the current incarnation
 	former   map[kadm.TopicID]bool // IDs of all incarnations so far
 	sent     int
+	// doubts counts the restore requests that may still take effect.
+	doubts   int
 	replaced atomic.Bool // the producer learned that its topic was deleted
 	written  atomic.Bool // the producer has written to the current incarnation
 }

@@ -11,6 +11,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/internal/base/pause"
+	"odradek/internal/protocol/backuprpc"
 	"odradek/internal/protocol/changes"
 )
 
@@ -87,9 +88,9 @@ func (r *renewer) writeAndRemove(ctx context.Context, as *Process, duration time
 func (r *renewer) restore(ctx context.Context, name string) error {
 	target := changes.Target{TopicID: base64.RawURLEncoding.EncodeToString(r.id[:]), Name: name}
 	for {
-		_, err := changes.CallAny[any](ctx, r.client, changes.OpRestore, target)
+		err := r.call(ctx, changes.OpRestore, target)
 		if r.plan.Replaces && errors.Is(err, kerr.TopicAlreadyExists) {
-			_, err = changes.CallAny[any](ctx, r.client, changes.OpReplace, target)
+			err = r.call(ctx, changes.OpReplace, target)
 		}
 		if err == nil {
 			return nil
@@ -100,4 +101,14 @@ func (r *renewer) restore(ctx context.Context, name string) error {
 			return fmt.Errorf("restore topic %s: %w", name, err)
 		}
 	}
+}
+
+// call sends a restore request once. If its outcome is unknown, the next one goes to another broker.
+func (r *renewer) call(ctx context.Context, op backuprpc.Operation, target changes.Target) error {
+	brokers := r.client.SeedBrokers()
+	_, err := changes.Call[any](ctx, brokers[r.doubts%len(brokers)], op, target)
+	if rejected := errors.As(err, new(*kerr.Error)) && !kerr.IsRetriable(err); err != nil && !rejected {
+		r.doubts++
+	}
+	return err
 }
