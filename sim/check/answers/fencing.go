@@ -2,6 +2,7 @@ package answers
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,7 +89,7 @@ func (t *ownerships) grant(e *requests.Exchange, id string, producer int64, epoc
 // keepProducerIDs reports whether the plan has a second tenant, and its transactional IDs can neither
 // expire nor be lost. By default, they expire after a week.
 func (t *ownerships) keepProducerIDs() bool {
-	return t.Plan.Tenant != nil && !t.producers.mayLose && t.Plan.Cluster.Config["transactional.id.expiration.ms"] == "" &&
+	return t.Plan.Tenant != nil && !t.producers.mayLose && !strings.Contains(brokerKeys(t.Plan), "transactional.id.expiration.ms") &&
 		t.Calm.ClockError(0) < 24*time.Hour
 }
 

@@ -31,8 +31,9 @@ type validity struct {
 // keys. An error is allowed if the plan sets a key that contains one of them.
 var rejections = map[*kerr.Error]string{
 	kerr.InvalidRequest: "", kerr.UnsupportedVersion: "", kerr.UnsupportedForMessageFormat: "", kerr.UnsupportedCompressionType: "",
-	kerr.InvalidRequiredAcks: "", kerr.InvalidTopicException: "", kerr.InvalidGroupID: "", kerr.InconsistentGroupProtocol: "",
+	kerr.InvalidRequiredAcks: "", kerr.InvalidTopicException: "", kerr.InvalidGroupID: "",
 	kerr.InvalidRegularExpression: "", kerr.StreamsInvalidTopology: "", kerr.StreamsInvalidTopologyEpoch: "", kerr.StreamsTopologyFenced: "",
+	kerr.InconsistentGroupProtocol: "group.consumer.migration.policy",
 	kerr.UnsupportedAssignor:       "assignors",
 	kerr.GroupMaxSizeReached:       "max.size",
 	kerr.OffsetMetadataTooLarge:    "offset.metadata.max.bytes",

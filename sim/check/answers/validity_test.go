@@ -13,7 +13,7 @@ func validRequests(p *chaos.Plan) { p.ValidRequests = true }
 
 func TestValidRequestMustNotBeRejected(t *testing.T) {
 	limited := func(p *chaos.Plan) {
-		p.Schedule = chaos.Schedule{{Params: chaos.Params{Settings: "group.share.max.size=1"}}}
+		p.Schedule = chaos.Schedule{{Params: chaos.Params{Settings: "group.share.max.size=1 group.consumer.migration.policy=disabled"}}}
 	}
 	for name, c := range map[string]struct {
 		plan []func(*chaos.Plan)
@@ -24,6 +24,8 @@ func TestValidRequestMustNotBeRejected(t *testing.T) {
 		"retriable":           {[]func(*chaos.Plan){validRequests}, kerr.NotCoordinator, nil},
 		"full":                {[]func(*chaos.Plan){validRequests}, kerr.GroupMaxSizeReached, []string{"valid-rejected"}},
 		"full with a limit":   {[]func(*chaos.Plan){validRequests, limited}, kerr.GroupMaxSizeReached, nil},
+		"other protocol":      {[]func(*chaos.Plan){validRequests}, kerr.InconsistentGroupProtocol, []string{"valid-rejected"}},
+		"without migration":   {[]func(*chaos.Plan){validRequests, limited}, kerr.InconsistentGroupProtocol, nil},
 		"in an older plan":    {nil, kerr.InvalidRequest, nil},
 		"of a user's program": {[]func(*chaos.Plan){validRequests, func(p *chaos.Plan) { p.App = &chaos.App{} }}, kerr.InvalidRequest, nil},
 	} {
