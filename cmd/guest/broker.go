@@ -209,7 +209,7 @@ func metadataReporter(b *broker.Broker, decisions bool) func(*metadata.Image, *m
 		}
 		for _, changed := range d.Topics {
 			if changed.Deleted {
-				emit(guest.Line{Event: guest.EventDeleted, Topic: changed.Name, TopicID: changed.ID.String(), Leader: -1})
+				emit(guest.Line{Event: guest.EventDeleted, Topic: changed.Name, TopicID: changed.ID.String(), Entry: d.Version, Leader: -1})
 			}
 			topic := img.TopicByID(changed.ID)
 			for _, index := range changed.Partitions {

@@ -93,6 +93,45 @@ func TestLossCountsUntilItsNodeHasRegistered(t *testing.T) {
 	}
 }
 
+func TestOutageOfARestoredPartitionIsPermittedOnlyIfAnEmptyLogMayBeLost(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault   chaos.Kind
+		deleted string
+		log     []byte
+		want    oracle.Excuse
+	}{
+		"after a power loss": {chaos.PowerLoss, "id", nil, oracle.LostEmptyLog},
+		"after a crash":      {chaos.Crash, "id", nil, ""},
+		"never deleted":      {chaos.PowerLoss, "other", nil, ""},
+		"with records":       {chaos.PowerLoss, "id", written{}.batch(), ""},
+	} {
+		disk := diskWith(t, "/data/t0-0", map[string]string{"00000000000000000000.log": string(test.log)})
+		c, _ := clusterWith(t, onePlan(), disk, disk, disk)
+		c.View.Plan = c.Plan
+		c.Took(1, step(0, test.fault, false, 1))
+		c.View.noteDeletion(2, guest.Line{Topic: "t0", TopicID: test.deleted})
+		c.View.checkPartition(nodeReport{"node-2", 3, guest.Line{Topic: "t0", TopicID: "id", PartitionEpoch: 2, Leader: -1, Replicas: []int32{1, 2, 3}}})
+		if got := c.PermittedOutage(t0); got != test.want {
+			t.Errorf("%s: got the excuse %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestLateReportOfADeletionDoesNotHideARestoredPartition(t *testing.T) {
+	disk := diskWith(t, "/data/t0-0", nil)
+	c, _ := clusterWith(t, onePlan(), disk, disk, disk)
+	deleted := guest.Line{Topic: "t0", TopicID: "id", Entry: 7}
+	c.View.noteDeletion(1, deleted)
+	c.View.checkPartition(nodeReport{"node-2", 2, guest.Line{Topic: "t0", TopicID: "id", PartitionEpoch: 2, Leader: -1, Replicas: []int32{1, 2, 3}}})
+	if c.View.noteDeletion(3, deleted); c.View.isDeleted(t0) {
+		t.Error("the partition counts as deleted after a repeated report")
+	}
+	deleted.Entry = 9
+	if c.View.noteDeletion(4, deleted); !c.View.isDeleted(t0) {
+		t.Error("the partition does not count as deleted after a second deletion")
+	}
+}
+
 func TestOutageIsPermittedIfTheOnlyReplicaThatWasEverInSyncIsLost(t *testing.T) {
 	for want, isr := range map[oracle.Excuse][]int32{oracle.LostLastReplicas: {1}, "": {1, 2}} {
 		disk := diskWith(t, "/data/t0-0", nil)

@@ -19,6 +19,22 @@ type incarnations struct {
 	// deletedAt holds the latest deletion of each topic ID, and of each name followed by the ID, because
 	// a rename deletes only the former name. The topic's last state stays in the view.
 	deletedAt map[string]clock.Time
+	deletions map[deletion]bool
+}
+
+// A deletion is a topic's ID, and the version of the metadata that has deleted it.
+type deletion struct {
+	topicID string
+	version uint64
+}
+
+// noteDeletion records a node's report of a deletion. A lagging node may repeat it after the topic
+// was restored. Older builds report no version.
+func (v *View) noteDeletion(at clock.Time, line guest.Line) {
+	v.deletedAt[line.TopicID] = at
+	if key := (deletion{line.TopicID, line.Entry}); line.Entry == 0 || !v.deletions[key] {
+		v.deletions[key], v.deletedAt[line.Topic+line.TopicID] = true, at
+	}
 }
 
 // outdated reports whether the topic ID belongs to a deleted topic that has since been re-created

@@ -27,7 +27,7 @@ func (c *Cluster) Took(now clock.Time, o chaos.Outcome) {
 	}
 }
 
-// PermittedOutage returns the reason why docs/guarantees.md lets a leaderless partition wait for an
+// PermittedOutage returns the reason why the manual lets a leaderless partition wait for an
 // unclean election. It returns "" if the partition has a leader, or must get one without an operator.
 func (c *Cluster) PermittedOutage(p history.Partition) oracle.Excuse {
 	newest, known := c.View.partitions[p]
@@ -38,8 +38,19 @@ func (c *Cluster) PermittedOutage(p history.Partition) oracle.Excuse {
 		return oracle.AwaitsDownNode
 	case !c.Plan.ElectsUncleanly(p.Topic) && c.lostLastReplicas(p):
 		return oracle.LostLastReplicas
+	case c.lostEmptyLog(p):
+		return oracle.LostEmptyLog
 	}
 	return ""
+}
+
+// lostEmptyLog reports whether a restored partition has no records and no eligible replica, after a
+// fault that may have removed an empty log. Its node can't tell that log from an erased one (docs/undo.md).
+func (c *Cluster) lostEmptyLog(p history.Partition) bool {
+	line := c.View.partitions[p].line
+	hasRecords := func(node int32) bool { return logEnd(c.localSegments(c.Brokers[node-1], p)) > 0 }
+	return c.View.WasDeleted(line.TopicID) && len(line.ELR) == 0 && !slices.ContainsFunc(line.Replicas, hasRecords) &&
+		slices.ContainsFunc(c.losses, func(l loss) bool { return slices.Contains(line.Replicas, l.node) })
 }
 
 func (c *Cluster) lostLastReplicas(p history.Partition) bool {

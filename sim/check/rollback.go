@@ -59,6 +59,7 @@ func (c *Cluster) EndRollback() {
 	v := c.View
 	v.rollingBack, v.vanished, v.order = false, nil, nil
 	clear(v.deletedAt) // the deletions may have been rolled back
+	clear(v.deletions)
 	clear(c.quorum.entries)
 	clear(v.partitions)
 	clear(v.byEpoch)

@@ -89,7 +89,7 @@ type nodeReport struct {
 // NewView returns the view of a cluster with the given number of nodes.
 func NewView(nodes int, report Reporter) *View {
 	return &View{
-		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, epochs: map[history.Partition]int32{}, retired: map[string]bool{}, deletedAt: map[string]clock.Time{}}, eligible: eligible{lost: map[string]int{}, returned: map[string]clock.Time{}, rejoined: map[string]clock.Time{}, cleanlyStopped: map[string]bool{}},
+		nodes: nodes, report: report, incarnations: incarnations{ids: map[string]string{}, epochs: map[history.Partition]int32{}, retired: map[string]bool{}, deletedAt: map[string]clock.Time{}, deletions: map[deletion]bool{}}, eligible: eligible{lost: map[string]int{}, returned: map[string]clock.Time{}, rejoined: map[string]clock.Time{}, cleanlyStopped: map[string]bool{}},
 		partitions: map[history.Partition]nodeReport{}, byEpoch: map[epochKey]nodeReport{}, leaders: map[epochKey]nodeReport{},
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		everInSync: map[history.Partition][]int32{},
@@ -162,7 +162,7 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	case guest.EventChanged:
 		v.Changed[line.Point] = true
 	case guest.EventDeleted:
-		v.deletedAt[line.TopicID], v.deletedAt[line.Topic+line.TopicID] = at, at
+		v.noteDeletion(at, line)
 	case guest.EventSettings:
 		if line.Entry > v.settings[line.Topic].Entry {
 			v.settings[line.Topic] = line

@@ -128,7 +128,7 @@ const (
 	// EventOrphan means that a node, named in Leader, was unregistered while it had a replica of
 	// the partition.
 	EventOrphan = "orphan"
-	// EventDeleted means that the topic with the given TopicID was deleted.
+	// EventDeleted means that the topic with the given TopicID was deleted, in the metadata with the version Entry.
 	EventDeleted = "deleted"
 	// EventSettings is a topic's Settings in the metadata with the version Entry, reported at each change.
 	EventSettings = "settings"

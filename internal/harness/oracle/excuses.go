@@ -8,6 +8,7 @@ type Excuse string
 const (
 	AwaitsDownNode     Excuse = "awaits-down-node"
 	LostLastReplicas   Excuse = "lost-last-replicas"
+	LostEmptyLog       Excuse = "lost-empty-log"
 	BlockedByOutage    Excuse = "blocked-by-outage"
 	NotYetTiered       Excuse = "not-yet-tiered"
 	KeptForUndo        Excuse = "kept-for-undo"
@@ -39,7 +40,8 @@ func Excuses() map[Excuse]string {
 	return map[Excuse]string{
 		AwaitsDownNode:     "The partition needs the log of one of its last in-sync replicas, whose node stays down. The run requests an unclean election, and requires recovery.",
 		LostLastReplicas:   "Each of the partition's last in-sync replicas may have lost data, and one has lost its log or their logs conflict. The run requests an unclean election, and requires recovery.",
-		BlockedByOutage:    "A client, group or transaction waited while a partition was offline for one of the two reasons that need an unclean election.",
+		LostEmptyLog:       "A restored partition has no records, and a power loss may have removed its last leader's empty log, which then counts as erased. The run requests an unclean election, and requires recovery.",
+		BlockedByOutage:    "A client, group or transaction waited while a partition was offline for one of the reasons that need an unclean election.",
 		NotYetTiered:       "A tiered partition compacts a segment only when its records and their transactions' markers are uploaded.",
 		KeptForUndo:        "With the default segment size, compaction spares the newest closed segment of the offsets topic for an hour.",
 		EnabledLate:        "Tiering was enabled during the run, and a follower had not learned of it yet. The consumer then returns to the leader, as on Kafka.",
