@@ -13,7 +13,7 @@ func validRequests(p *chaos.Plan) { p.ValidRequests = true }
 
 func TestValidRequestMustNotBeRejected(t *testing.T) {
 	limited := func(p *chaos.Plan) {
-		p.Schedule = chaos.Schedule{{Params: chaos.Params{Settings: "group.share.max.size=1 group.consumer.migration.policy=disabled"}}}
+		p.Schedule = chaos.Schedule{{Params: chaos.Params{Settings: "group.share.max.size=1"}}}
 	}
 	for name, c := range map[string]struct {
 		plan []func(*chaos.Plan)
@@ -24,8 +24,6 @@ func TestValidRequestMustNotBeRejected(t *testing.T) {
 		"retriable":           {[]func(*chaos.Plan){validRequests}, kerr.NotCoordinator, nil},
 		"full":                {[]func(*chaos.Plan){validRequests}, kerr.GroupMaxSizeReached, []string{"valid-rejected"}},
 		"full with a limit":   {[]func(*chaos.Plan){validRequests, limited}, kerr.GroupMaxSizeReached, nil},
-		"other protocol":      {[]func(*chaos.Plan){validRequests}, kerr.InconsistentGroupProtocol, []string{"valid-rejected"}},
-		"without migration":   {[]func(*chaos.Plan){validRequests, limited}, kerr.InconsistentGroupProtocol, nil},
 		"in an older plan":    {nil, kerr.InvalidRequest, nil},
 		"of a user's program": {[]func(*chaos.Plan){validRequests, func(p *chaos.Plan) { p.App = &chaos.App{} }}, kerr.InvalidRequest, nil},
 	} {
@@ -64,6 +62,14 @@ func TestStaticMemberThatLeavesWithoutItsIDMayBeRejected(t *testing.T) {
 }
 
 // Kafka 4.3 rejects the member in the first case too.
+func TestMigrationPolicyMayRejectAClassicMember(t *testing.T) {
+	cluster := newCluster(t, validRequests, func(p *chaos.Plan) {
+		p.Schedule = chaos.Schedule{{Params: chaos.Params{Settings: "group.consumer.migration.policy=disabled"}}}
+	})
+	cluster.exchange(1, 1, &kmsg.JoinGroupRequest{Version: 9, Group: "g"}, &kmsg.JoinGroupResponse{ErrorCode: kerr.InconsistentGroupProtocol.Code})
+	cluster.expect()
+}
+
 func TestLoadedGroupMayRejectAMemberWithoutItsStoredProtocol(t *testing.T) {
 	for name, c := range map[string]struct {
 		node              int
