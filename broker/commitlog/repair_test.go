@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -233,6 +234,23 @@ func consecutive(t tester, n int) (content []byte) {
 		content = append(content, batchAt(t, 1, 1, func(b *record.Builder) { b.BaseOffset = int64(i) })...)
 	}
 	return content
+}
+
+// A flipped bit may extend a batch of a compacted segment over the offsets of the next one.
+func TestCorruptBatchAfterAGapDoesNotDiscreditTheNext(t *testing.T) {
+	content := consecutive(t, 4)
+	size := len(content) / 4
+	for i, base := range []uint64{0, 10, 20, 30} {
+		binary.BigEndian.PutUint64(content[i*size:], base)
+	}
+	want := Damage{Position: int64(size), Length: int64(size), StartOffset: 1, EndOffset: 20}
+	for bit := 8 * (size + checksummedFrom); bit < 8*2*size; bit++ {
+		content[bit/8] ^= 1 << (bit % 8)
+		if got, err := damageIn(bytes.NewReader(content), len(content), 31); err != nil || len(got) != 1 || got[0] != want {
+			t.Fatalf("bit %d of byte %d: found %+v, %v; want %+v", bit%8, bit/8-size, got, err, want)
+		}
+		content[bit/8] ^= 1 << (bit % 8)
+	}
 }
 
 func TestGarbledReadIsNotDamage(t *testing.T) {

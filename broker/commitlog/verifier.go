@@ -120,7 +120,13 @@ func (v *verifier) endOfDamage(at boundary) (boundary, error) {
 		case err == nil && batch.BaseOffset() == next.offset && next.offset > at.offset:
 			return next, nil
 		case err == nil && header.NextOffset() > batch.BaseOffset() && header.BaseOffset() > at.offset:
-			from = next.position + 1 // they overlap after a gap, and either offset may be the wrong one
+			// They overlap after a gap. Unless the first one's CRC explains that, either offset may be wrong.
+			v.seek(at.position)
+			if _, err := v.scan.verified(); err == nil {
+				from = next.position + 1
+			} else if !isRecordError(err) {
+				return at, err
+			}
 		}
 	}
 	for position := from; position+record.HeaderSize <= v.segment.size; position++ {
