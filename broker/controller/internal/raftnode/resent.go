@@ -8,16 +8,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Handling requests that the leader resends because a response was lost.
+// Handling requests that the leader resends because a response was lost, or that arrive late.
 //
 // A follower in Raft (v1.7.3) has two flaws that such requests expose:
 //
 //   - Once its log extends beyond its snapshot, it looks up a request's previous entry only in the
 //     log. It rejects the request if only the snapshot has that entry, and the leader falls back to
 //     sending a snapshot.
-//   - It deletes its whole log for any snapshot, including later entries that it has acknowledged
-//     and applied. It still reports the old end of the log, and so rejects all entries until the
-//     leader has a newer snapshot.
+//   - It deletes its whole log for any snapshot, even one that is older than its own, including later
+//     entries that it has acknowledged and applied. It still reports the old end of the log, and so
+//     rejects all entries until the leader has a newer snapshot.
 
 // ErrRedundantSnapshot makes the transport acknowledge a snapshot without passing it to Raft.
 var ErrRedundantSnapshot = errors.New("controller: the metadata log already extends beyond the snapshot")
@@ -51,17 +51,18 @@ func (n *Node) matchSnapshot(req *raft.AppendEntriesRequest) {
 	}
 }
 
-// ExtendsSnapshot reports whether this node's log continues after the last entry of the current
-// leader's snapshot. The log must then be kept (the Raft paper, figure 13, step 6).
+// ExtendsSnapshot reports whether this node's log or snapshot continues after the last entry of the
+// current leader's snapshot. Both must then be kept (the Raft paper, figure 13, step 6).
 func (n *Node) ExtendsSnapshot(req *raft.InstallSnapshotRequest) bool {
-	if req.Term < n.CurrentTerm() || !n.hasEntry(req.LastLogIndex+1) {
+	if req.Term < n.CurrentTerm() {
 		return false
 	}
 	var last raft.Log
 	if n.log.GetLog(req.LastLogIndex, &last) != nil {
 		last.Index, last.Term = n.lastSnapshot()
 	}
-	return last.Index == req.LastLogIndex && last.Term == req.LastLogTerm
+	return last.Index > req.LastLogIndex ||
+		last.Index == req.LastLogIndex && last.Term == req.LastLogTerm && n.hasEntry(last.Index+1)
 }
 
 func (n *Node) hasEntry(index uint64) bool { return n.log.GetLog(index, &raft.Log{}) == nil }

@@ -81,3 +81,37 @@ func TestFollowerAcceptsResentRequestsAfterSnapshot(t *testing.T) {
 		})
 	}
 }
+
+// A request can arrive long after the leader has given it up, and sent a newer snapshot.
+func TestFollowerIgnoresAnOutdatedSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memenv.NewNet()
+		leader, follower := startLeader(t, network), startNode(t, network, "follower:9093")
+		var sends []func()
+		var newest uint64
+		for range 2 {
+			replicate(t, leader, leader)
+			future := leader.Snapshot()
+			testutil.Must(t, future.Error())
+			meta, content, err := future.Open()
+			testutil.Must(t, err)
+			defer content.Close()
+			newest = meta.Index
+			sends = append(sends, func() {
+				err := leader.transport.InstallSnapshot(follower.ID, "follower:9093", &raft.InstallSnapshotRequest{
+					RPCHeader: leader.header(), SnapshotVersion: meta.Version, Term: meta.Term,
+					LastLogIndex: meta.Index, LastLogTerm: meta.Term, Size: meta.Size,
+					Configuration: raft.EncodeConfiguration(meta.Configuration), ConfigurationIndex: meta.ConfigurationIndex,
+				}, &raft.InstallSnapshotResponse{}, content)
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		sends[1]()
+		sends[0]()
+		if got := follower.AppliedIndex(); got != newest {
+			t.Errorf("the follower has applied entry %d, want %d", got, newest)
+		}
+	})
+}
