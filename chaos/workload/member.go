@@ -82,7 +82,10 @@ type membership interface {
 }
 
 // libraryMembership is a membership that franz-go manages.
-type libraryMembership struct{ client *kgo.Client }
+type libraryMembership struct {
+	client *kgo.Client
+	strays *strayCounter
+}
 
 func (s libraryMembership) memberID() string {
 	id, _ := s.client.GroupMetadata()
@@ -99,6 +102,9 @@ func (s libraryMembership) send(ctx context.Context, offsets map[string]map[int3
 	s.client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 		outcome = commitOutcome(req, resp, err, generation)
 	})
+	if s.strays.commits.Swap(0) > 0 && commitRejected(outcome) {
+		return errors.New("an earlier attempt got no response, and the last was rejected: " + outcome.Error())
+	}
 	return outcome
 }
 
@@ -123,13 +129,14 @@ func (m *member) run(ctx context.Context) (err error) {
 	session := m.plan.Session.D()
 	var requests context.Context
 	requests, m.abort = context.WithCancel(context.Background())
-	m.client, err = m.Process.client(append(m.groupOptions(), kgo.WithContext(requests),
+	strays := &strayCounter{}
+	m.client, err = m.Process.client(append(m.groupOptions(), kgo.WithContext(requests), kgo.WithHooks(strays),
 		kgo.ConsumerGroup(m.plan.Name), kgo.ConsumeTopics(m.plan.Topics...),
 		kgo.SessionTimeout(session), kgo.HeartbeatInterval(session/3), kgo.RebalanceTimeout(cmp.Or(m.plan.Rebalance.D(), session)),
 		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxWait(groupMaxWait),
 		kgo.OnPartitionsAssigned(func(_ context.Context, client *kgo.Client, assigned map[string][]int32) {
-			current := libraryMembership{client}
+			current := libraryMembership{client: client}
 			m.onAssigned(current.memberID(), current.generation(), assigned)
 		}),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, revoked map[string][]int32) { m.onRevoked(revoked) }),
@@ -138,7 +145,7 @@ func (m *member) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	m.membership = libraryMembership{m.client}
+	m.membership = libraryMembership{m.client, strays}
 	for ctx.Err() == nil && !m.invalid {
 		m.poll(ctx)
 	}
