@@ -191,6 +191,12 @@ func (c *checker) checkOrder() {
 			continue
 		}
 		b := &c.table.Sends[before]
+		if b.Done > s.Done && s.Offset < c.log(p).start && c.mayBeTrimmed(p) {
+			// The retry was stored again, as in checkDuplicate.
+			c.report.Except(verdict.Reordered, Retained)
+			last[key] = i
+			continue
+		}
 		c.violate(verdict.Reordered, c.log(p), fmt.Sprintf("idempotent producer %s sent %q before %q, but they are at offsets %d and %d", s.Process,
 			c.table.Value(b.Value), c.table.Value(s.Value), b.Offset, s.Offset), append(b.Events(c.table), s.Events(c.table)...)...)
 	}

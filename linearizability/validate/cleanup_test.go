@@ -32,6 +32,13 @@ func skipOffsetOne(s *historytest.Script, logStart int64) {
 	s.PollRun("slow", history.Run{Topic: "t", Offset: 2, Values: []string{"c"}, LogStart: logStart})
 }
 
+// retryAfterLaterRecord acknowledges a producer's first record last, at a higher offset than its second.
+func retryAfterLaterRecord(s *historytest.Script) {
+	a, b := s.Send("p", 0, "a", all, true), s.Send("p", 0, "b", all, true)
+	s.Acked("p", b, 0, 1)
+	s.Acked("p", a, 0, 2)
+}
+
 // skipAfterUnseenRecord lets a consumer skip a record whose key was sent again, with an unknown outcome.
 func skipAfterUnseenRecord(s *historytest.Script) {
 	s.PutKey("p", "j", "a", 0)
@@ -144,6 +151,14 @@ var vanishingCases = []testCase{
 		skipOffsetOne(s, 2)
 		s.Bounds("q", 0, 3)
 	}, want: []verdict.Kind{verdict.PollSkip}},
+	{name: "a retry follows a later record that retention has deleted", promises: retainedWithoutProgress, play: func(s *historytest.Script) {
+		retryAfterLaterRecord(s)
+		s.Bounds("q", 3, 3)
+	}, allowed: []string{validate.Retained}},
+	{name: "reordered: a retry follows a later record that is still there", promises: retainedWithoutProgress, play: func(s *historytest.Script) {
+		retryAfterLaterRecord(s)
+		s.Bounds("q", 1, 3)
+	}, want: []verdict.Kind{verdict.Reordered}},
 	{name: "retention takes the oldest", promises: vanishing(history.Vanishing{Head: true, HeadAfter: soon}), play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)
