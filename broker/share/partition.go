@@ -108,13 +108,14 @@ func (p *Partition) reloadLimits() {
 
 // errorOf maps a share coordinator error to the error that members get. If this node was fenced, by
 // a later leader or because the share-partition was reinitialized, the result is
-// NOT_LEADER_OR_FOLLOWER. The member then looks up the leader, which may be this node again.
+// NOT_LEADER_OR_FOLLOWER. The member then looks up the leader, which may be this node again. The same
+// applies to INVALID_REQUEST, which means that the coordinator has no state, as after a topic's deletion.
 func errorOf(err error) *kerr.Error {
 	code, ok := err.(*kerr.Error)
 	switch {
 	case !ok:
 		return kerr.CoordinatorNotAvailable
-	case code == kerr.FencedLeaderEpoch, code == kerr.FencedStateEpoch:
+	case code == kerr.FencedLeaderEpoch, code == kerr.FencedStateEpoch, code == kerr.InvalidRequest:
 		return kerr.NotLeaderForPartition
 	}
 	return code

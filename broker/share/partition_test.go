@@ -117,11 +117,11 @@ func TestRetirementWaitsForFetches(t *testing.T) {
 }
 
 // TestFencingIsReportedAsNotLeader checks that members look up the leader again, which may be the
-// same node, when the stored state is reinitialized.
+// same node, when the stored state is reinitialized or deleted.
 func TestFencingIsReportedAsNotLeader(t *testing.T) {
 	for input, want := range map[error]*kerr.Error{
 		kerr.FencedStateEpoch: kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch: kerr.NotLeaderForPartition,
-		kerr.UnknownTopicOrPartition: kerr.UnknownTopicOrPartition, context.DeadlineExceeded: kerr.CoordinatorNotAvailable,
+		kerr.InvalidRequest: kerr.NotLeaderForPartition, kerr.UnknownTopicOrPartition: kerr.UnknownTopicOrPartition, context.DeadlineExceeded: kerr.CoordinatorNotAvailable,
 	} {
 		if got := errorOf(input); got != want {
 			t.Errorf("errorOf(%v) = %v, want %v", input, got, want)
