@@ -78,8 +78,11 @@ func (d *Duplicates) Served(machine *host.Node, at clock.Time) {
 // was the first exit on that machine.
 func (d *Duplicates) Ended(machine *host.Node, at clock.Time, exit host.Exit) (first bool) {
 	dup := d.find(machine)
-	if exit.Reason != host.Exited || exit.Code != guest.ExitReplaced {
-		d.violate(dup, "broker-died", at, "%s\n    %s", exit, strings.Join(exit.Stderr[max(len(exit.Stderr)-1, 0):], ""))
+	message := strings.Join(exit.Stderr[max(len(exit.Stderr)-1, 0):], "")
+	// A restart can't listen on the node's host name, which now leads to the replacement.
+	lostName := dup.stopped && strings.Contains(message, "listen tcp "+result.NodeName(int(dup.number))+":")
+	if exit.Reason != host.Exited || exit.Code != guest.ExitReplaced && !lostName {
+		d.violate(dup, "broker-died", at, "%s\n    %s", exit, message)
 	}
 	first, dup.stopped = !dup.stopped, true
 	return first

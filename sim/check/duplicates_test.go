@@ -26,17 +26,22 @@ func TestDuplicateMustStopWithoutRegistering(t *testing.T) {
 		return func(d *Duplicates) { d.Ended(machine, 0, host.Exit{Reason: host.Exited, Code: code}) }
 	}
 	serves, stops := func(d *Duplicates) { d.Served(machine, 0) }, exits(guest.ExitReplaced)
+	cannotListen := func(d *Duplicates) {
+		d.Ended(machine, 0, host.Exit{Reason: host.Exited, Code: 1, Stderr: []string{"listener PLAINTEXT: listen tcp node-2:9092"}})
+	}
 	type steps []func(*Duplicates)
 	for name, c := range map[string]struct {
 		steps steps
 		want  []string
 	}{
-		"stops and refuses to start":           {steps{serves, registers("10.0.0.9", 8), stops, stops}, nil},
-		"its earlier registration is replayed": {steps{registers("10.0.0.1", 7), stops}, nil},
-		"registers":                            {steps{registers("10.0.0.1", 8), stops}, []string{"duplicate-registered"}},
-		"keeps running":                        {steps{serves}, []string{"duplicate-runs"}},
-		"starts again":                         {steps{stops, serves}, []string{"duplicate-runs"}},
-		"panics":                               {steps{exits(2)}, []string{"broker-died"}},
+		"stops and refuses to start":            {steps{serves, registers("10.0.0.9", 8), stops, stops}, nil},
+		"its earlier registration is replayed":  {steps{registers("10.0.0.1", 7), stops}, nil},
+		"registers":                             {steps{registers("10.0.0.1", 8), stops}, []string{"duplicate-registered"}},
+		"keeps running":                         {steps{serves}, []string{"duplicate-runs"}},
+		"starts again":                          {steps{stops, serves}, []string{"duplicate-runs"}},
+		"its name has moved to the replacement": {steps{stops, cannotListen}, nil},
+		"never runs":                            {steps{cannotListen}, []string{"broker-died"}},
+		"panics":                                {steps{exits(2)}, []string{"broker-died"}},
 	} {
 		var found reported
 		d := NewDuplicates(&found)
