@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -30,4 +31,17 @@ func (n *Node) judgeByLog(call raft.RPC) {
 			req.ID = []byte(servers[i].ID)
 		}
 	}
+}
+
+// identifyCandidate adds the candidate's ID to the address in a vote request. Raft remembers its vote
+// by that address, so it would vote twice in one term if another node had taken the address over.
+func identifyCandidate(call raft.RPC) {
+	if req, ok := call.Command.(*raft.RequestVoteRequest); ok {
+		req.Addr = []byte(memberAddress(raft.ServerID(req.ID), raft.ServerAddress(req.Addr)))
+	}
+}
+
+// DecodePeer implements raft.Transport. It removes the ID that identifyCandidate has added.
+func (t *transport) DecodePeer(encoded []byte) raft.ServerAddress {
+	return raft.ServerAddress(encoded[bytes.IndexByte(encoded, '@')+1:])
 }

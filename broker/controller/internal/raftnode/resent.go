@@ -24,6 +24,7 @@ var ErrRedundantSnapshot = errors.New("controller: the metadata log already exte
 
 // adaptCall modifies a call before Raft's main loop receives it.
 func (n *Node) adaptCall(call raft.RPC) {
+	identifyCandidate(call)
 	n.judgeByLog(call)
 	if req, ok := call.Command.(*raft.AppendEntriesRequest); ok {
 		n.commit.update(req)
