@@ -89,6 +89,7 @@ func leakUntilRejected(t *testing.T, kind string, more ...brokertest.Option) (le
 		if rejected == 4000 {
 			t.Fatalf("%d %s were admitted, want a rejection", rejected, kind)
 		}
+		synctest.Wait() // a measurement counts the items twice that are added while it runs
 	}
 	return leaker, rejected
 }
