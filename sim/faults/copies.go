@@ -61,7 +61,9 @@ func (t *Target) startCopy(c *nodeCopy) {
 // succeeded, it starts the broker.
 func (t *Target) CopyEnded(n *host.Node, exit host.Exit) {
 	for _, c := range t.copies {
-		if c.machine != n || c.foreign {
+		// A replacement node that has not joined yet has no quorum log, so its copy has nothing to recover.
+		blank := c.layout.recovering[c.number] && slices.Contains(exit.Stderr, "no directory of log.dirs has a quorum log")
+		if c.machine != n || c.foreign || blank {
 			continue
 		}
 		t.Copies.Ended(n.Name(), t.Simulation.Now(), exit)
