@@ -111,9 +111,10 @@ func chosenVoters(image *metadata.Image) map[int32]string {
 // members returns the quorum's members, with their liveness and progress taken from the given
 // sessions.
 func (c *Controller) members(sessions map[int32]*session, now time.Time) (members []decide.Member) {
-	image := c.Current()
+	image, voters := c.Current(), c.voters()
 	for _, m := range c.quorum(sessions, now).Members {
-		member := decide.Member{Directory: directoryOf(m.DirectoryID), Votes: m.Voter}
+		_, designated := voters[m.NodeID]
+		member := decide.Member{Directory: directoryOf(m.DirectoryID), Votes: m.Voter, Designated: designated}
 		if broker := image.Brokers[m.NodeID]; broker != nil {
 			member.Reachable = !broker.Fenced || !m.HeardAt.IsZero() && now.Sub(m.HeardAt) < c.cfg.SessionTimeout
 			member.CaughtUp = m.MetadataVersion >= broker.Epoch

@@ -32,6 +32,8 @@ func hasTag(tags *kmsg.Tags, wanted uint32) (found bool) {
 type Member struct {
 	Directory metadata.UUID
 	Votes     bool
+	// Designated means that the member's node becomes a voter without a request, once it has caught up.
+	Designated bool
 	// Reachable means that the member's node is alive. CaughtUp means that its metadata includes
 	// its own registration.
 	Reachable, CaughtUp bool
@@ -69,22 +71,26 @@ func assumeReachable(members []Member) []Member {
 type electorate struct {
 	members []Member
 	voting  []int32 // nodes that are voters in the Raft configuration
-	chosen  []int32 // desired voters; equal to voting if the metadata has no list
+	chosen  []int32 // desired voters; the voting and designated nodes if the metadata has no list
 	unknown int     // number of voters that match no registered node
 }
 
 func (p *Plan) electorate() electorate {
 	e := electorate{members: p.settings.Members(), chosen: p.image().Voters}
+	var designated []int32
 	for _, m := range e.members {
-		if node := p.nodeWith(m.Directory); m.Votes && node >= 0 {
+		switch node := p.nodeWith(m.Directory); {
+		case m.Votes && node >= 0:
 			e.voting = append(e.voting, node)
-		} else if m.Votes {
+		case m.Votes:
 			e.unknown++
+		case m.Designated && node >= 0:
+			designated = append(designated, node)
 		}
 	}
 	slices.Sort(e.voting)
 	if e.chosen == nil {
-		e.chosen = e.voting
+		e.chosen = slices.Sorted(slices.Values(append(designated, e.voting...)))
 	}
 	return e
 }

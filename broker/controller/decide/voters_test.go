@@ -16,9 +16,10 @@ import (
 // slow is set.
 type electors struct {
 	*world
-	votes map[int32]bool
-	down  map[int32]bool
-	slow  bool
+	votes      map[int32]bool
+	down       map[int32]bool
+	slow       bool
+	designated map[int32]bool
 	// pending holds the nodes in down whose first heartbeat a new leader is still waiting for.
 	pending map[int32]bool
 }
@@ -44,7 +45,7 @@ func newElectors(t *testing.T, voters ...int32) *electors {
 
 func (e *electors) members() (members []Member) {
 	for id, broker := range e.image.Brokers {
-		members = append(members, Member{Directory: broker.DirectoryID, Votes: e.votes[id], Reachable: !e.down[id], CaughtUp: true, Pending: e.pending[id]})
+		members = append(members, Member{Directory: broker.DirectoryID, Votes: e.votes[id], Designated: e.designated[id], Reachable: !e.down[id], CaughtUp: true, Pending: e.pending[id]})
 	}
 	return members
 }
@@ -112,6 +113,19 @@ func TestAddAndRemoveVotersUpdateVoterList(t *testing.T) {
 			t.Errorf("downgrading kraft.version: error code %d, want INVALID_UPDATE_VERSION", r.ErrorCode)
 		}
 	})
+}
+
+// Node 3 has a new disk, and has not regained its vote yet.
+func TestFirstVoterChangeKeepsAConfiguredVoter(t *testing.T) {
+	e := newElectors(t, 1, 2)
+	e.designated = map[int32]bool{3: true}
+	if err := e.request(t, 4, asIs); err != kerr.RequestTimedOut.Message || e.image.Voters != nil {
+		t.Fatalf("while node 3 catches up: error %q, voters %v; want a timeout, and no list", err, e.image.Voters)
+	}
+	e.votes[3] = true
+	if err := e.request(t, 4, asIs); err != "" || !slices.Equal(e.image.Voters, []int32{1, 2, 3, 4}) {
+		t.Errorf("afterwards: error %q, voters %v; want [1 2 3 4]", err, e.image.Voters)
+	}
 }
 
 // The expected errors are those of Kafka's AddVoterHandler and RemoveVoterHandler.
