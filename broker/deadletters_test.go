@@ -213,8 +213,11 @@ func TestDeadLettersWaitForTheirTopic(t *testing.T) {
 		c.awaitBlocked(2, "missing", "dlq.t does not exist")
 		_, err := c.admin.DeleteRecords(t.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 2}}})
 		testutil.Must(t, err)
+		// The member leaves first: franz-go may follow a stale leader hint to the stopped node, and never return.
+		leave()
 		c.brokers[3].Close()
 		delete(c.brokers, 3)
+		leave = c.join("s", toQueue, copyRecord)
 		c.awaitBlocked(2, "missing", "dlq.t does not exist")
 		leave()
 		c.addTopic("dlq.t", 1)
