@@ -79,8 +79,8 @@ func (d *Duplicates) Served(machine *host.Node, at clock.Time) {
 func (d *Duplicates) Ended(machine *host.Node, at clock.Time, exit host.Exit) (first bool) {
 	dup := d.find(machine)
 	message := strings.Join(exit.Stderr[max(len(exit.Stderr)-1, 0):], "")
-	// A restart can't listen on the node's host name, which now leads to the replacement.
-	lostName := dup.stopped && strings.Contains(message, "listen tcp "+result.NodeName(int(dup.number))+":")
+	// It can't listen on the node's host name, which leads to the other machine.
+	lostName := strings.Contains(message, "listen tcp "+result.NodeName(int(dup.number))+":")
 	if exit.Reason != host.Exited || exit.Code != guest.ExitReplaced && !lostName {
 		d.violate(dup, "broker-died", at, "%s\n    %s", exit, message)
 	}

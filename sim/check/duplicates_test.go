@@ -40,7 +40,7 @@ func TestDuplicateMustStopWithoutRegistering(t *testing.T) {
 		"keeps running":                         {steps{serves}, []string{"duplicate-runs"}},
 		"starts again":                          {steps{stops, serves}, []string{"duplicate-runs"}},
 		"its name has moved to the replacement": {steps{stops, cannotListen}, nil},
-		"never runs":                            {steps{cannotListen}, []string{"broker-died"}},
+		"a clone has the original's name":       {steps{cannotListen}, nil},
 		"panics":                                {steps{exits(2)}, []string{"broker-died"}},
 	} {
 		var found reported
