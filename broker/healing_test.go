@@ -643,3 +643,30 @@ func TestLogThatWasRestoredAloneDoesNotLead(t *testing.T) {
 		s.wantValues("t", 0, 10)
 	})
 }
+
+// A member can only release a corrupt batch, and each release counts as a delivery.
+func TestCorruptBatchIsRepairedBeforeAShareGroupGetsIt(t *testing.T) {
+	onSite(t, []int{9}, func(s *site) {
+		s.settings["share.coordinator.state.topic.replication.factor"], s.settings["share.coordinator.state.topic.min.isr"] = "1", "1"
+		s.settings["share.coordinator.state.topic.num.partitions"], s.settings["offsets.topic.replication.factor"] = "1", "1"
+		s.settings["log.scrub.enable"] = "false"
+		a, b := s.add(1, "broker"), s.add(2, "broker")
+		s.up(s.add(9, "controller"), a, b)
+		s.create("t", 1, 2)
+		s.write("t", 0, 3)
+		s.write("t", 3, 4)
+		s.withClient(func(ctx context.Context, client *kgo.Client) { fromEarliest(ctx, s.t, client, "s") })
+		a.damageBatch(1)
+		s.withClient(func(ctx context.Context, client *kgo.Client) {
+			for received := 0; received < 4; {
+				fetches := client.PollFetches(ctx)
+				testutil.Must(s.t, ctx.Err())
+				for _, r := range fetches.Records() {
+					if received++; r.DeliveryCount() != 1 {
+						s.t.Errorf("offset %d has the delivery count %d, want 1", r.Offset, r.DeliveryCount())
+					}
+				}
+			}
+		}, kgo.ShareGroup("s"), kgo.ConsumeTopics("t"))
+	})
+}

@@ -335,8 +335,15 @@ func (r *shareFetchRun) read(partition Partition, offset int64) (shareRead, *ker
 	}
 	for rest := read.bytes; len(rest) > 0; {
 		batch, after, splitErr := record.Split(rest)
-		if splitErr != nil {
-			read.bytes = read.bytes[:len(read.bytes)-len(rest)] // drop a partial batch
+		// Each delivery of a corrupt batch would count towards its limit, so the batch waits for its repair.
+		corrupt := splitErr == nil && batch.Verify() != nil
+		if v, ok := partition.(readVerifier); ok && corrupt {
+			v.VerifyRead(max(offset, read.last+1), 0)
+		}
+		if corrupt && read.last < 0 {
+			return shareRead{last: -1, logStart: -1}, kerr.KafkaStorageError
+		} else if corrupt || splitErr != nil {
+			read.bytes = read.bytes[:len(read.bytes)-len(rest)] // drop it, or a partial batch
 			break
 		}
 		if !aborted(batch, result.AbortedTxns) {
@@ -345,6 +352,11 @@ func (r *shareFetchRun) read(partition Partition, offset int64) (shareRead, *ker
 		read.last, rest = batch.LastOffset(), after
 	}
 	return read, nil
+}
+
+// readVerifier is an optional interface of a Partition that repairs a corrupt batch.
+type readVerifier interface {
+	VerifyRead(offset int64, maxBytes int)
 }
 
 // aborted reports whether a batch belongs to an aborted transaction. Control batches never count as
