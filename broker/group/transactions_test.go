@@ -153,6 +153,14 @@ func TestOffsetsInTransactions(t *testing.T) {
 	}
 }
 
+func TestOffsetsOfATransactionExpireOnAnOtherwiseEmptyCoordinator(t *testing.T) {
+	w := newTxnWorld(t)
+	w.commitInTransaction(7, nil, 5, 0)
+	w.end(7, true)
+	w.advance(3 * time.Hour)
+	w.want("expired", "-1 -1", "-1 -1")
+}
+
 // TestPendingOffsetsKeepTheirGroup checks that a group does not expire while an open transaction
 // has offsets for it. It can still be deleted, and the offsets then do not reappear.
 func TestPendingOffsetsKeepTheirGroup(t *testing.T) {
