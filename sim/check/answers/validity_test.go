@@ -61,7 +61,6 @@ func TestStaticMemberThatLeavesWithoutItsIDMayBeRejected(t *testing.T) {
 	c.expect("valid-rejected")
 }
 
-// Kafka 4.3 rejects the member in the first case too.
 func TestMigrationPolicyMayRejectAClassicMember(t *testing.T) {
 	cluster := newCluster(t, validRequests, func(p *chaos.Plan) {
 		p.Schedule = chaos.Schedule{{Params: chaos.Params{Settings: "group.consumer.migration.policy=disabled"}}}
@@ -70,6 +69,7 @@ func TestMigrationPolicyMayRejectAClassicMember(t *testing.T) {
 	cluster.expect()
 }
 
+// Kafka 4.3 rejects the member in the first case too.
 func TestLoadedGroupMayRejectAMemberWithoutItsStoredProtocol(t *testing.T) {
 	for name, c := range map[string]struct {
 		node              int
