@@ -165,7 +165,7 @@ func (m *Machine) settleKept(img *metadata.Image, now time.Time) (all []coord.Ef
 				// the offset to a topic that had the name before.
 				o.topicID, o.committedMs = id, max(now.UnixMilli(), deletion.RestoredMs()+1)
 				byGroup[at.group] = append(byGroup[at.group], offsetRecord(at.group, topic.Name, at.partition, o))
-				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
+				m.requireExpiry(now)
 			}
 			byGroup[at.group] = append(byGroup[at.group], keptRecord(offsetTombstone(at.group, at.topic, at.partition)))
 		}

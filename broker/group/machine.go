@@ -218,7 +218,15 @@ func (m *Machine) reschedule(g *group, e coord.Effects, now time.Time) coord.Eff
 }
 
 func (m *Machine) scheduleExpiry(now time.Time) {
-	if m.expiry.IsZero() && len(m.groups) > 0 {
+	if len(m.groups) > 0 {
+		m.requireExpiry(now)
+	}
+}
+
+// requireExpiry schedules an expiry even without groups. Offsets that are about to be written may
+// create the first one.
+func (m *Machine) requireExpiry(now time.Time) {
+	if m.expiry.IsZero() {
 		m.expiry = now.Add(m.cfg.ExpiryInterval)
 	}
 }

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -73,7 +72,7 @@ func (m *Machine) CommitMissingOffsets(logStart func(topic metadata.UUID, index 
 			start, known := logStart(topic.ID, index)
 			if known && !committed {
 				e.Records = append(e.Records, offsetRecord(g.id, topic.Name, index, offset{topicID: topic.ID, offset: start, leaderEpoch: -1, committedMs: now.UnixMilli(), expiresMs: -1}))
-				m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval))
+				m.requireExpiry(now)
 			}
 			return known || committed
 		})

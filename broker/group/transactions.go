@@ -118,7 +118,7 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 	if err := m.checkTxnCommit(req); err != nil {
 		return coord.Effects{Prompt: []coord.Reply{{To: to, Response: TxnCommitResponse(req, err)}}}
 	}
-	m.expiry = cmp.Or(m.expiry, now.Add(m.cfg.ExpiryInterval)) // the records may create the first group
+	m.requireExpiry(now)
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
 	e := coord.Effects{Producer: &producer, Replies: []coord.Reply{{To: to, Response: resp}}}
 	e.Postcondition = m.expectPending(req, producer.ID, now)
