@@ -168,11 +168,11 @@ func (t Topic) Committed(producerID int64, epoch int16) bool {
 }
 
 // OutcomeRecord returns the record that stores an outcome, or nil if none is needed. Transactions
-// of version 1 share an epoch. If their outcomes differ, the abort counts, so that no aborted record
-// becomes visible.
+// of version 1 share an epoch. The first outcome counts, because the later transactions have started
+// after the deletion.
 func (t Topic) OutcomeRecord(o Outcome) metadata.Record {
-	switch known := t.keys[o.key()]; {
-	case !t.IsKept(), known == "abort", known != "" && o.Committed:
+	switch {
+	case !t.IsKept(), t.keys[o.key()] != "":
 		return nil
 	case o.Committed:
 		return t.set(o.key(), "commit")

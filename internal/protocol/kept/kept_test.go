@@ -26,7 +26,7 @@ func TestStoredFormat(t *testing.T) {
 	}
 	partition := Partition{[]int32{1, 2, 3}, []int32{3}, []int32{1}, []int32{2}, []int32{1, 2}, 2, 6, 8}
 	k := apply(KeepRecords(topic, map[string]string{"retention.ms": "7"}, []Partition{partition}, 5, 9)...)
-	for _, o := range []Outcome{{4, 2, true}, {5, 0, true}, {5, 0, false}, {5, 0, true}} {
+	for _, o := range []Outcome{{4, 2, true}, {4, 2, false}, {5, 0, false}, {5, 0, true}} { // the first of each epoch counts
 		k = apply(k.OutcomeRecord(o))
 	}
 	if got := b.Image().Config(metadata.ConfigResource{Type: 72, Name: "AQAAAAAAAAAAAAAAAAAAAA"}); !maps.Equal(got, golden) {
