@@ -158,7 +158,7 @@ func (p *Plan) MetadataRollback() (from Duration, possible bool) {
 		}
 	}
 	for _, f := range p.Schedule {
-		harmless := disruptive == 1 && len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() == voters
+		harmless := disruptive == 1 && len(f.Target.numbers(&p.Cluster)) == 1 && p.Cluster.InitialVoters() == voters && len(p.VoterChanges) == 0
 		if (f.Kind == LoseQuorum || p.restoresVoter(f) && !harmless) && (!possible || f.At < from) {
 			from, possible = f.At, true
 		}
@@ -255,7 +255,10 @@ func (p *Plan) hidesRecovery(lost Fault) bool {
 }
 
 func (p *Plan) restoresVoter(f Fault) bool {
-	return f.Kind == Restore && f.Target.numbers(&p.Cluster)[0] <= p.Cluster.InitialVoters()
+	mayVote := func(node int) bool {
+		return node <= p.Cluster.InitialVoters() || slices.ContainsFunc(p.VoterChanges, func(c VoterChange) bool { return c.Node == node })
+	}
+	return f.Kind == Restore && slices.ContainsFunc(f.Target.numbers(&p.Cluster), mayVote)
 }
 
 // quietTime is the period without other faults that must precede a fault with the trait exclusive,

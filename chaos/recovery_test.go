@@ -76,6 +76,9 @@ func TestInvalidOperatorFaultsAreRejected(t *testing.T) {
 		"node 1 is the only voter": func(p *Plan) {
 			p.Cluster.Quorum.Single, p.Schedule = true, Schedule{during(10, 11, WipeDisk, Node(1))}
 		},
+		"must not have reassignments, replica moves, operations, rights, voter changes": func(p *Plan) {
+			p.Schedule, p.VoterChanges = Schedule{during(10, 12, Restore, Node(4))}, []VoterChange{{At: seconds(6), Node: 4}}
+		},
 		"may roll back metadata": func(p *Plan) {
 			p.Schedule = Schedule{lostQuorum(Nodes(1, 2), 3)}
 			p.Reassignments = []Reassignment{{At: seconds(6), Topic: "t0", Replicas: []int{1, 2, 3}}}
