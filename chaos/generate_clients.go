@@ -85,6 +85,9 @@ func (p *Plan) fitRecords() {
 		if bytes, err := strconv.Atoi(p.Cluster.Config[requestMaxKey]); err == nil {
 			producer.RequestBytes = bytes - requestOverhead
 			segment = min(segment, producer.RequestBytes-requestOverhead)
+			// Until franz-go knows a broker's versions, it sizes a batch as a message set, which is up to
+			// three times as large. It spins if that exceeds a request.
+			producer.BatchBytes = min(producer.BatchBytes, producer.RequestBytes/3)
 		}
 		if _, slow := p.Cluster.Config[moveRate]; slow || producer.ValueBytes > segment/2 {
 			producer.ValueBytes = min(producer.ValueBytes, 400)

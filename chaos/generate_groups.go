@@ -54,7 +54,7 @@ func (p *Plan) configureOffsetsTopic(r *rand.Rand) {
 	config["group.initial.rebalance.delay.ms"] = strconv.Itoa(between(r, 0, 500))
 	config["offsets.topic.num.partitions"] = shards(r)
 	config["offsets.topic.replication.factor"] = strconv.Itoa(first.ReplicationFactor)
-	config["offsets.topic.segment.bytes"] = strconv.Itoa(1 << between(r, 11, 15))
+	config["offsets.topic.segment.bytes"] = strconv.Itoa(1 << between(r, 13, 15)) // a change of a whole group must fit
 	config["log.cleaner.backoff.ms"] = strconv.Itoa(between(r, 200, 2000))
 	p.Cluster.configureInternalTopics()
 }
