@@ -85,6 +85,9 @@ func (p *Plan) Promises() history.Promises {
 			out.Vanishing = append(out.Vanishing, v)
 		}
 	}
+	for _, t := range p.Activity.incarnations() {
+		out.Renewed = append(out.Renewed, t.Name)
+	}
 	for _, g := range p.Groups {
 		if g.Protocol != "" {
 			out.HandedOver = append(out.HandedOver, g.Name)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -163,34 +164,49 @@ func (r *renewer) use(ctx context.Context, nth int) error {
 		}
 	}
 	r.written.Store(false)
-	if err := r.awaitMetadata(ctx); err != nil {
-		return err
-	}
-	return FinalRead(ctx, each, chaos.Cluster{Topics: []chaos.Topic{r.plan.Topic}}, nil, nil)
+	reader := *each
+	reader.Dial = r.dialerFor(r.id)
+	return FinalRead(ctx, &reader, chaos.Cluster{Topics: []chaos.Topic{r.plan.Topic}}, nil, nil)
 }
 
-// awaitMetadata waits until every responsive node knows the new ID of the re-created topic. Readers
-// select topics by name, and an isolated node may still lead the deleted topic of that name.
-func (r *renewer) awaitMetadata(ctx context.Context) error {
-	// Use a new client. An existing one may have idle connections that a node has closed, which would
-	// make that node seem unresponsive.
-	client, err := r.Process.client()
+var errOtherIncarnation = errors.New("the node knows another topic of that name, or none")
+
+// dialerFor returns a function that connects only to nodes that know an incarnation. Readers select
+// topics by name, and an isolated node may still lead the deleted topic of that name.
+func (r *renewer) dialerFor(id kadm.TopicID) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if err := r.checkIncarnation(ctx, address, id); err != nil {
+			return nil, err
+		}
+		return r.Dial(ctx, network, address)
+	}
+}
+
+// awaitMetadata waits until every responsive node knows the current incarnation, or ctx is done.
+func (r *renewer) awaitMetadata(ctx context.Context) {
+	lags := func(address string) bool {
+		return errors.Is(r.checkIncarnation(ctx, address, r.id), errOtherIncarnation)
+	}
+	for slices.ContainsFunc(r.Seeds, lags) && pause.For(ctx, retryBackoffMax) {
+	}
+}
+
+// checkIncarnation returns nil if the node at address resolves the topic's name to id. It uses a new
+// client, because an existing one may have idle connections that the node has closed.
+func (r *renewer) checkIncarnation(ctx context.Context, address string, id kadm.TopicID) error {
+	client, err := r.Process.client(kgo.SeedBrokers(address))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	behind := func(node *kgo.Broker) bool {
-		limited, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		topic, req := kmsg.NewMetadataRequestTopic(), kmsg.NewPtrMetadataRequest()
-		topic.Topic = &r.plan.Topic.Name
-		req.Topics = append(req.Topics, topic)
-		resp, err := req.RequestWith(limited, node)
-		return err == nil && len(resp.Topics) == 1 && resp.Topics[0].TopicID != r.id
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	req := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &r.plan.Topic.Name}}}
+	resp, err := req.RequestWith(ctx, client.SeedBrokers()[0])
+	if err == nil && (len(resp.Topics) != 1 || resp.Topics[0].TopicID != id) {
+		return errOtherIncarnation
 	}
-	for slices.ContainsFunc(client.SeedBrokers(), behind) && pause.For(ctx, retryBackoffMax) {
-	}
-	return nil
+	return err
 }
 
 // send sends a record. franz-go keeps using a deleted topic's ID until the topic is purged from the

@@ -47,7 +47,7 @@ func (r *renewer) replaceNewer(ctx context.Context, as *Process, delay time.Dura
 	for known := false; !known && err == nil; {
 		err = r.restore(ctx, name)
 		limited, cancel := context.WithTimeout(ctx, time.Minute/2)
-		err = errors.Join(err, r.awaitMetadata(limited))
+		r.awaitMetadata(limited)
 		known = limited.Err() == nil
 		cancel()
 	}

@@ -19,6 +19,9 @@ type Promises struct {
 	// StaleWatermarks is set if a fetch response may have a high watermark from before its records
 	// were read, as in Apache Kafka.
 	StaleWatermarks bool `json:"stale_watermarks,omitempty"`
+	// Renewed lists the topics that may also have records that were sent to another topic, because
+	// clients knew both under one name.
+	Renewed []string `json:"renewed,omitempty"`
 	// Vanishing lists the topics whose records retention or compaction may remove.
 	Vanishing []Vanishing `json:"vanishing,omitempty"`
 	// HandedOver lists the groups that use incremental assignment (KIP-848). Their members do not

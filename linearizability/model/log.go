@@ -57,7 +57,7 @@ type partitionLog struct {
 // build constructs the log of one partition from the history.
 func build(t *history.Table, p history.Promises, name history.Partition, start int64, ops *partitionOps, seen []bool) *partitionLog {
 	l := &partitionLog{name: name, start: start, agreed: map[int64]uint64{}, offsetsByValue: map[history.ValueID][]int64{}}
-	l.loose = slices.Contains(t.DeletedTopics, name.Topic)
+	l.loose = slices.Contains(t.DeletedTopics, name.Topic) || slices.Contains(p.Renewed, name.Topic)
 	for _, r := range ops.reads {
 		l.addRead(t, &t.Reads[r])
 	}

@@ -145,6 +145,7 @@ func TestHandWrittenHistories(t *testing.T) {
 			gapOfTwo(s)
 			s.Begin("o", history.Event{Op: history.DeleteTopic, Topic: "t"})
 		}, want: verdict.Pass},
+		{name: "so may a renewed topic", promises: history.Promises{Renewed: []string{"t"}}, play: gapOfTwo, want: verdict.Pass},
 		{name: "forks in an order that time allows", play: func(s *historytest.Script) {
 			s.Lost("q", s.Send("q", 0, "x", all, true), history.Info)
 			s.Put("p", "a", 1)
