@@ -103,6 +103,7 @@ func serve(task guest.Task, world env.Env) error {
 		// A broker that never became ready may not have opened its logs, so they may still be as
 		// the previous process left them.
 		if err == nil {
+			emit(guest.Line{Event: guest.EventStopped, Leader: -1})
 			reportDamage(world.Disk, task.Settings["log.dirs"])
 		}
 	default:

@@ -7,6 +7,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/sim/clock"
+	"odradek/sim/result"
 )
 
 // Calm tracks how long the cluster has been free of faults. Checks with a time limit count only
@@ -89,6 +90,13 @@ func (c *Calm) touch(now clock.Time, o chaos.Outcome) {
 // Spares reports whether no fault or buggify point has affected a node since the given time.
 func (c *Calm) Spares(node int, since clock.Time) bool {
 	return !c.buggify && c.touched[node].Add(recoveryTime) < since && !slices.ContainsFunc(c.inForce, func(a chaos.Act) bool { return a.Hits(node) })
+}
+
+// Suffers reports whether a fault of a kind is in force on a node.
+func (c *Calm) Suffers(node string, kind chaos.Kind) bool {
+	return slices.ContainsFunc(c.inForce, func(a chaos.Act) bool {
+		return a.Fault.Kind == kind && slices.ContainsFunc(a.Nodes, func(number int) bool { return result.NodeName(number) == node })
+	})
 }
 
 // ClockError returns the maximum error that clock faults can have caused in a duration that nodes

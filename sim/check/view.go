@@ -137,6 +137,8 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	case guest.EventReady:
 		v.checkEligible(node, at)
 		delete(v.restarted, node)
+	case guest.EventStopped:
+		v.Stopped(node)
 	case guest.EventController:
 		if line.Leader >= 0 {
 			v.controller = int(line.Leader)

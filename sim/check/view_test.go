@@ -163,6 +163,20 @@ func TestPartitionAwaitsDownNodeOnlyAfterLogComparison(t *testing.T) {
 	}
 }
 
+func TestPowerLossAfterACleanShutdownLosesNothing(t *testing.T) {
+	var found reported
+	v := NewView(3, &found)
+	report := func(line guest.Line) { v.checkReport(nodeReport{node: "node-1", line: line}, nil) }
+	report(guest.Line{Event: guest.EventPartition, Topic: "t0", Leader: 2, Replicas: []int32{1, 2}, ISR: []int32{2}, ELR: []int32{1}})
+	report(guest.Line{Event: guest.EventStopped, Leader: -1})
+	v.Lost([]int{1})
+	report(guest.Line{Event: guest.EventServing})
+	report(guest.Line{Event: guest.EventReady, Leader: -1})
+	if len(found) > 0 {
+		t.Errorf("got the violations %v, want none", found)
+	}
+}
+
 func TestEligibilityAfterALossIgnoresOnlyDeletedTopics(t *testing.T) {
 	for deleted, want := range map[string]int{"this": 0, "earlier": 1} {
 		var found reported

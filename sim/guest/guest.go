@@ -150,6 +150,9 @@ const (
 	// EventReady means that the broker is registered, has caught up with the metadata, and serves
 	// clients.
 	EventReady = "ready"
+	// EventStopped means that a broker that was ready has shut down cleanly. Its process still verifies
+	// the files. Older builds do not report it.
+	EventStopped = "stopped"
 )
 
 // Line is what a broker reports, one JSON object per line. Clients write events of a history

@@ -32,6 +32,7 @@ const (
 	UnverifiableCopy   Excuse = "unverifiable-copy"
 	EligibleAgain      Excuse = "eligible-again"
 	StaticRejoin       Excuse = "static-rejoin"
+	GarbledHeader      Excuse = "garbled-header"
 	UncopiedTail       Excuse = "uncopied-tail"
 )
 
@@ -63,7 +64,8 @@ func Excuses() map[Excuse]string {
 		LastCopyKept:       "The partition's objects may be the last copy of records that an unclean election discarded.",
 		UnverifiableCopy:   "Faults damaged an unused segment of a compacted partition and also its index, so the leader can't tell it from the last copy of other records.",
 		EligibleAgain:      "The restarted node lost its eligibility as required, and regained it through the ISR before it reported that it was ready.",
+		GarbledHeader:      "The node's disk corrupts some reads. A batch whose header seems corrupt is sent as it is, and the read for the response may be intact.",
 		UncopiedTail:       "The partition's leader keeps its session, and has acknowledged a record with acks=1 that its fault keeps from being replicated. As in Kafka, it is not replaced.",
-		StaticRejoin:       "A classic group's static members rejoined without a rebalance after an unclean election of the offsets topic. A partition that was added before then stays unassigned until the next rebalance.",
+		StaticRejoin:       "A partition was added to a topic of a classic group with static members, and was never processed. As in Kafka, a static leader that restarts gets no rebalance, so it can miss the partition until the next one.",
 	}
 }

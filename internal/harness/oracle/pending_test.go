@@ -129,13 +129,13 @@ func TestGroupsAfterAnOutageOfTheirCoordinator(t *testing.T) {
 		committed []history.Position
 		want      []time.Duration // the Wait of each item
 	}{
-		"no outage":         {chaos.Group{Static: true}, nil, added, nil, []time.Duration{0}},
-		"another outage":    {chaos.Group{Static: true}, []history.Partition{t0}, added, nil, []time.Duration{0}},
+		"no outage":         {chaos.Group{}, nil, added, nil, []time.Duration{0}},
+		"another outage":    {chaos.Group{}, []history.Partition{t0}, added, nil, []time.Duration{0}},
 		"dynamic members":   {chaos.Group{}, offsets, added, nil, []time.Duration{session}},
 		"consumer protocol": {chaos.Group{Static: true, Protocol: chaos.ConsumerProtocol}, offsets, added, nil, []time.Duration{session}},
 		"initial partition": {chaos.Group{Static: true}, offsets, t0, nil, []time.Duration{session}},
 		"once assigned":     {chaos.Group{Static: true}, offsets, added, []history.Position{{Topic: "t", Partition: 1, Offset: 2}}, []time.Duration{session}},
-		"never assigned":    {chaos.Group{Static: true}, offsets, added, nil, nil},
+		"never assigned":    {chaos.Group{Static: true}, nil, added, nil, nil},
 	} {
 		plan, g := smallPlan(), test.group
 		g.Name, g.Topics, g.Session = "g", []string{"t"}, chaos.Duration(session)

@@ -27,7 +27,7 @@ type Reading struct {
 	TransactionMax time.Duration
 	// Outages lists the partitions that needed an unclean election.
 	Outages []history.Partition
-	Ledger  *Ledger // may be nil if there are no Outages
+	Ledger  *Ledger // may be nil
 }
 
 // readLag exempts the records that were acknowledged shortly before the producers stopped.
@@ -107,7 +107,7 @@ func (r Reading) PendingGroups() (items []Item) {
 			}
 			r.Ledger.Examined("group-stuck")
 			switch done := latest.Offset(p); {
-			case done < 0 && reloaded && g.Static && g.Protocol == "" && r.Plan.Added(p):
+			case done < 0 && g.Static && g.Protocol == "" && r.Plan.Added(p):
 				r.Ledger.Excuse("group-stuck", StaticRejoin, group)
 			case done <= last[p]:
 				items = append(items, Item{

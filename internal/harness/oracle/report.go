@@ -36,7 +36,7 @@ func (l *Ledger) Examined(check string) {
 
 // Excuse records that a subject would have failed a check without the excuse. Repetitions count once.
 func (l *Ledger) Excuse(check string, excuse Excuse, subject string) {
-	if entry := (excusedSubject{check, subject, excuse}); !slices.Contains(l.excused, entry) {
+	if entry := (excusedSubject{check, subject, excuse}); l != nil && !slices.Contains(l.excused, entry) {
 		l.excused = append(l.excused, entry)
 	}
 }

@@ -117,6 +117,7 @@ func (a *Answers) Sent(at clock.Time, from, to netsim.End, data []byte) {
 
 // Ended is called when the run has ended.
 func (a *Answers) Ended(at clock.Time) {
+	a.commits.checkStarts()
 	a.tieredReads.ended()
 	a.expiry.ended()
 	a.timeouts.next = 0

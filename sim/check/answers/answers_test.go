@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,6 +16,7 @@ import (
 	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"
+	"odradek/sim/guest"
 	"odradek/sim/netsim"
 	"odradek/sim/result"
 )
@@ -186,6 +188,21 @@ func TestPermittedOffsetDecreases(t *testing.T) {
 	c.expect()
 }
 
+func TestFetchByNameBelongsToTheTopicThatTheNodeKnows(t *testing.T) {
+	for id, kinds := range map[topicID][]string{topicT: {"offset-went-back"}, {8}: nil} {
+		c := newCluster(t)
+		c.metadataOf(topicID{8}, 2, 1, 0, 0)
+		c.metadata(2, 2, 0, 0)
+		c.exchange(1, 3, fetching(4, 0), onFetchResponse(0, 0, 0, 9))
+		c.metadataOf(id, 1, 4, 0, 0)
+		req, resp := fetching(4, 0), onFetchResponse(0, 0, 0, 0)
+		req.Version, req.Topics[0].Topic, req.Topics[0].TopicID = 12, "t", topicID{}
+		resp.Topics[0].Topic, resp.Topics[0].TopicID = "t", topicID{}
+		c.exchange(1, 5, req, resp)
+		c.expect(kinds...)
+	}
+}
+
 func TestLatestOffsetCoversEarlierResponses(t *testing.T) {
 	c := newCluster(t)
 	c.metadata(1, 1, 0, 0)
@@ -258,6 +275,22 @@ func TestCommittedOffsetsMustPersist(t *testing.T) {
 	c.leads(2, 1)
 	c.committedIs(2, 14, 9) // the next coordinator has lost it
 	c.expect("committed-went-back")
+}
+
+func TestRestoredPartitionMayGetItsLogStartAsOffset(t *testing.T) {
+	for start, kinds := range map[int64][]string{8: nil, 7: {"committed-went-back"}} {
+		c := newCluster(t)
+		c.metadata(1, 1, 0, 0)
+		c.exchange(1, 2, committing(5), committed(0))
+		c.ask(1, 3, &kmsg.DeleteGroupsRequest{Groups: []string{"g"}}) // its outcome is unknown
+		c.View.Take("node-1", 4e9, []byte(`{"event":"`+guest.EventDeleted+`","topic":"t","topic_id":"`+uuid.UUID(topicT).String()+`","leader":-1}`))
+		c.committedIs(1, 5, 8)
+		consume := fetching(4, 0)
+		consume.ReplicaID, consume.ReplicaState.ID = -1, -1
+		c.exchange(2, 6, consume, onFetchResponse(0, start, 9, 9))
+		c.commits.checkStarts()
+		c.expect(kinds...)
+	}
 }
 
 func TestCommitResponseMayReorderPartitions(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/linearizability/history"
 	"odradek/sim/requests"
 )
 
@@ -33,6 +32,7 @@ type commits struct {
 	of        map[position][]*commit
 	open      map[string][]*commit // commits of open transactions, by transactional ID
 	forgotten map[string]bool      // groups that committed to a topic whose ID is unknown
+	starts    []committedStart
 	mayLose   bool
 }
 
@@ -262,16 +262,20 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 			last = one
 		}
 	}
-	possible := slices.DeleteFunc(slices.Clone(c.of[at]), func(one *commit) bool {
-		return one.offset != offset || last != nil && one.done > 0 && one.done < last.sent
-	})
+	candidates := func(offset int64) []*commit {
+		return slices.DeleteFunc(slices.Clone(c.of[at]), func(one *commit) bool {
+			return one.offset != offset || last != nil && one.done > 0 && one.done < last.sent
+		})
+	}
+	possible := candidates(offset)
 	if offset != deletedOffset {
 		c.expiry.offsetFound(e, at)
 	}
 	switch {
 	case len(possible) == 0 && last == nil:
 		return
-	case len(possible) == 0 && last.offset == deletedOffset && c.isStartOfRestored(at.partitionID, offset):
+	case len(possible) == 0 && offset >= 0 && len(candidates(deletedOffset)) > 0 && c.View.WasDeleted(uuid.UUID(at.topic).String()):
+		c.starts = append(c.starts, committedStart{at, offset, e.Answered})
 		c.of[at] = append(c.of[at], &commit{offset: offset, sent: e.Sent, done: e.Answered})
 		return
 	case len(possible) == 0 && offset == deletedOffset && c.Plan.Cluster.OffsetsRetention() > 0:
@@ -294,7 +298,20 @@ func (c *commits) compare(e *requests.Exchange, at position, offset int64, stabl
 	}
 }
 
-// isStartOfRestored reports whether an offset skips no record of a partition whose topic was restored.
-func (c *commits) isStartOfRestored(p partitionID, offset int64) bool {
-	return c.View.WasDeleted(uuid.UUID(p.topic).String()) && offset <= c.LogStart(history.Partition{Topic: c.names[p.topic], Index: p.index})
+// A committedStart is an offset that no client has committed, and so must be the log start offset of
+// a restored partition.
+type committedStart struct {
+	position
+	offset, seen int64
+}
+
+// checkStarts checks that no committedStart skips records. Only a later fetch shows the log start
+// offset, so it runs at the end.
+func (c *commits) checkStarts() {
+	for _, s := range c.starts {
+		if start := c.offsets.logStart(s.partitionID); c.offsets.fetchedAt[s.partitionID] > s.seen && start < s.offset {
+			c.violate("committed-went-back", s.seen, "group %s had offset %d in the restored partition %s, but no client committed it, and the log starts at %d",
+				s.group, s.offset, c.String(s.partitionID), start)
+		}
+	}
 }

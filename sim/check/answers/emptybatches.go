@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/chaos"
+	"odradek/internal/harness/oracle"
 	"odradek/sim/guest"
 	"odradek/sim/requests"
 )
@@ -23,6 +25,10 @@ func (a *Answers) checkEmptyBatches(e *requests.Exchange, resp *kmsg.FetchRespon
 			var batch kmsg.RecordBatch
 			for rest := p.RecordBatches; batch.ReadFrom(rest) == nil; rest = rest[batchPrefixBytes+batch.Length:] {
 				if batch.NumRecords == 0 && len(batch.Records) == 0 && batch.FirstOffset+int64(batch.LastOffsetDelta)+1 < p.LastStableOffset {
+					if a.Calm.Suffers(e.Server.Host, chaos.BitRot) {
+						a.View.Ledger.Excuse("empty-batch-served", oracle.GarbledHeader, e.Server.Host)
+						return
+					}
 					id, _ := a.topic(t.Topic, t.TopicID)
 					a.violate("empty-batch-served", e.Answered, "%s sent %s an empty batch at offset %d of %s, which is readable up to offset %d",
 						e.Server.Host, e.Client.Host, batch.FirstOffset, a.String(partitionID{id, p.Partition}), p.LastStableOffset)

@@ -33,6 +33,8 @@ type offsets struct {
 	sessions map[sessionKey]*fetchState
 	byEpoch  map[partitionID][]*epochOffsets
 	mayLose  map[string]bool // topics
+	// fetchedAt holds when a consumer last sent a fetch that returned the log start offset.
+	fetchedAt map[partitionID]int64
 }
 
 type sessionKey struct {
@@ -71,7 +73,7 @@ type epochOffsets struct {
 }
 
 func newOffsets(a *Answers) offsets {
-	o := offsets{Answers: a, sessions: map[sessionKey]*fetchState{}, byEpoch: map[partitionID][]*epochOffsets{}, mayLose: map[string]bool{}}
+	o := offsets{Answers: a, sessions: map[sessionKey]*fetchState{}, byEpoch: map[partitionID][]*epochOffsets{}, mayLose: map[string]bool{}, fetchedAt: map[partitionID]int64{}}
 	for _, topic := range a.Plan.Promises().MayLoseAcksAll {
 		o.mayLose[topic] = true
 	}
@@ -80,7 +82,11 @@ func newOffsets(a *Answers) offsets {
 
 // LogStart returns the highest log start offset that any node has returned for a partition, or 0.
 func (a *Answers) LogStart(p history.Partition) (highest int64) {
-	for _, r := range a.offsets.byEpoch[partitionID{a.ids[p.Topic], p.Index}] {
+	return a.offsets.logStart(partitionID{a.ids[p.Topic], p.Index})
+}
+
+func (o *offsets) logStart(p partitionID) (highest int64) {
+	for _, r := range o.byEpoch[p] {
 		if n := len(r.start); n > 0 {
 			highest = max(highest, r.start[n-1].value)
 		}
@@ -162,13 +168,16 @@ func (o *offsets) onFetchResponse(e *requests.Exchange, resp *kmsg.FetchResponse
 					e.Server.Host, e.Client.Host, o.String(at), part.LogStartOffset, part.LastStableOffset, part.HighWatermark)
 			}
 			position, named := requested.positions[at]
-			if !named || position.epoch < 0 {
+			if !named || position.epoch < 0 || t.TopicID == (topicID{}) && o.isAmbiguous(e, t.Topic) {
 				continue
 			}
 			r := o.offsetsInEpoch(e, at, position.epoch)
 			start := &r.start
 			if name := o.names[id]; requested.replica && o.Plan.Cluster.ObjectStore && (name == "" || o.Plan.Tiers(name)) {
 				start = &r.localStart
+			}
+			if !requested.replica && part.LogStartOffset >= 0 {
+				o.fetchedAt[at] = e.Sent
 			}
 			o.checkMonotonic(e, at, r, "a log start offset", start, part.LogStartOffset)
 			o.checkMonotonic(e, at, r, "a last stable offset", &r.stable, part.LastStableOffset)
@@ -210,7 +219,7 @@ func (o *offsets) onListOffsetsResponse(e *requests.Exchange, resp *kmsg.ListOff
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		id, known := o.ids[t.Topic]
-		if resolvedID, known := o.resolvedIDs[nodeTopic{e.Server.Host, t.Topic}]; known && resolvedID != id || o.recreated(t.Topic) {
+		if o.isAmbiguous(e, t.Topic) {
 			continue
 		}
 		for j := range t.Partitions {
@@ -238,11 +247,12 @@ func (o *offsets) onListOffsetsResponse(e *requests.Exchange, resp *kmsg.ListOff
 	}
 }
 
-// recreated reports whether the plan re-creates a topic. Its name may then refer to a topic ID that
-// has not appeared in any response yet.
-func (o *offsets) recreated(topic string) bool {
-	return slices.ContainsFunc(o.Plan.Side.Renewers, func(r chaos.Renewer) bool { return r.Topic.Name == topic }) ||
-		o.Plan.Activity.Renewals(topic) > 0
+// isAmbiguous reports whether the server may resolve a name to another topic than the checks do. If
+// the plan re-creates the topic, that may be an ID that has not appeared in any response yet.
+func (o *offsets) isAmbiguous(e *requests.Exchange, topic string) bool {
+	resolved, known := o.resolvedIDs[nodeTopic{e.Server.Host, topic}]
+	return known && resolved != o.ids[topic] || o.Plan.Activity.Renewals(topic) > 0 ||
+		slices.ContainsFunc(o.Plan.Side.Renewers, func(r chaos.Renewer) bool { return r.Topic.Name == topic })
 }
 
 // checkLatest compares a latest offset with all offsets returned in the same or an earlier epoch.
