@@ -16,7 +16,7 @@ var trafficSuite = suite{
 	title: "Everyday traffic", rows: trafficRows,
 	defaults: map[string]string{
 		"ROWS": "keyed-throughput latency-by-rate bursts durable 50-producers transactions zstd leader-kill zones",
-		"KEEP": "bin/traffic-results", "WARMUP": "180",
+		"KEEP": "bin/traffic-results", "WARMUP": "180", "WARMUP_MAX": "900",
 	},
 	method: []string{"Three nodes share the machine with their franz-go clients. Topics have three replicas, and producers use `acks=all`. CPU and memory are sums of the nodes. " +
 		"Latency counts from when a record was due until a consumer has it, and includes the producer's linger."},
