@@ -120,7 +120,8 @@ func TestReadersMustReachTheLastRecordThatRemains(t *testing.T) {
 }
 
 func TestGroupsAfterAnOutageOfTheirCoordinator(t *testing.T) {
-	const session = 7 * time.Second
+	const session, stay = 7 * time.Second, chaos.Duration(4 * time.Second)
+	restarting := chaos.Group{Static: true, Stay: stay}
 	added, offsets := history.Partition{Topic: "t", Index: 1}, []history.Partition{{Topic: offsetsTopic}}
 	for name, test := range map[string]struct {
 		group     chaos.Group
@@ -132,10 +133,11 @@ func TestGroupsAfterAnOutageOfTheirCoordinator(t *testing.T) {
 		"no outage":         {chaos.Group{}, nil, added, nil, []time.Duration{0}},
 		"another outage":    {chaos.Group{}, []history.Partition{t0}, added, nil, []time.Duration{0}},
 		"dynamic members":   {chaos.Group{}, offsets, added, nil, []time.Duration{session}},
-		"consumer protocol": {chaos.Group{Static: true, Protocol: chaos.ConsumerProtocol}, offsets, added, nil, []time.Duration{session}},
-		"initial partition": {chaos.Group{Static: true}, offsets, t0, nil, []time.Duration{session}},
-		"once assigned":     {chaos.Group{Static: true}, offsets, added, []history.Position{{Topic: "t", Partition: 1, Offset: 2}}, []time.Duration{session}},
-		"never assigned":    {chaos.Group{Static: true}, nil, added, nil, nil},
+		"consumer protocol": {chaos.Group{Static: true, Stay: stay, Protocol: chaos.ConsumerProtocol}, offsets, added, nil, []time.Duration{session}},
+		"initial partition": {restarting, offsets, t0, nil, []time.Duration{session}},
+		"once assigned":     {restarting, offsets, added, []history.Position{{Topic: "t", Partition: 1, Offset: 2}}, []time.Duration{session}},
+		"never assigned":    {restarting, nil, added, nil, nil},
+		"no restarts":       {chaos.Group{Static: true}, nil, added, nil, []time.Duration{0}},
 	} {
 		plan, g := smallPlan(), test.group
 		g.Name, g.Topics, g.Session = "g", []string{"t"}, chaos.Duration(session)

@@ -107,7 +107,7 @@ func (r Reading) PendingGroups() (items []Item) {
 			}
 			r.Ledger.Examined("group-stuck")
 			switch done := latest.Offset(p); {
-			case done < 0 && g.Static && g.Protocol == "" && r.Plan.Added(p):
+			case done < 0 && g.Static && g.Stay > 0 && g.Protocol == "" && r.Plan.Added(p):
 				r.Ledger.Excuse("group-stuck", StaticRejoin, group)
 			case done <= last[p]:
 				items = append(items, Item{
