@@ -75,8 +75,9 @@ func (c *checker) checkSkips() {
 					continue
 				}
 				// A read_committed consumer may have passed an aborted record that was later
-				// truncated and replaced by this one.
-				if c.promises.MayForget(name.Topic) && (found.final < 0 || committed) {
+				// truncated and replaced by this one. A log that is lost starts again at offset 0, which
+				// may be before the log start offset that the consumer saw.
+				if c.promises.MayForget(name.Topic) && (found.final < 0 || committed || offset < c.table.Reads[g.step].LogStart) {
 					c.report.Except(verdict.PollSkip, Forgotten)
 					continue
 				}

@@ -44,6 +44,13 @@ type testCase struct {
 
 var cases = []testCase{
 	{name: "nothing", play: func(s *historytest.Script) {}},
+	{name: "a lost log starts again before its earlier start", promises: history.Promises{MayLoseAcksAll: []string{"t"}}, play: func(s *historytest.Script) {
+		s.Put("p", "a", 5)
+		s.Assign("c", 0, false)
+		s.PollRun("c", history.Run{Topic: "t", Offset: 5, Values: []string{"a"}, LogStart: 5})
+		s.Put("p", "b", 0)
+		s.Final("f", "b")
+	}, allowed: []string{validate.Forgotten}},
 	{name: "plain", promises: history.Promises{Progress: true}, play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)
