@@ -129,8 +129,8 @@ func generatePlan(seed uint64, total time.Duration, newest, defaults bool) Plan 
 		generateSparse(&p)
 		generateDecay(&p)
 	}
-	p.fitRecords()
 	p.fitMirrors()
+	p.fitRecords()
 	return p
 }
 

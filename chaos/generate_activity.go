@@ -45,6 +45,7 @@ func generateActivity(seed, turn uint64, total time.Duration) (p Plan) {
 	p.Cluster.Config["offsets.topic.segment.bytes"] = "8192" // The records of all members of a group must fit into one batch.
 	generateSteps(&p)
 	generateTriggered(&p)
+	p.fitMirrors()
 	p.fitRecords()
 	return p
 }

@@ -71,9 +71,15 @@ func valueBytes(r *rand.Rand) int {
 	return between(r, 20, 400)
 }
 
-// fitRecords limits records and batches to the segment size, because brokers reject larger ones. It
-// keeps records small if moves between log directories are throttled.
+// fitRecords limits records and batches to the segment size and the request size, because brokers reject
+// larger ones. It keeps records small if moves between log directories are throttled.
 func (p *Plan) fitRecords() {
+	requestMax, _ := strconv.Atoi(p.Cluster.Config[requestMaxKey])
+	for i := range p.Mirrors {
+		if requestMax > 0 {
+			p.Mirrors[i].PartBytes = min(p.Mirrors[i].PartBytes, requestMax-2*requestOverhead)
+		}
+	}
 	for i := range p.Producers {
 		producer := &p.Producers[i]
 		segment := batchBytesMax
@@ -82,8 +88,8 @@ func (p *Plan) fitRecords() {
 				segment = min(segment, bytes)
 			}
 		}
-		if bytes, err := strconv.Atoi(p.Cluster.Config[requestMaxKey]); err == nil {
-			producer.RequestBytes = bytes - requestOverhead
+		if requestMax > 0 {
+			producer.RequestBytes = requestMax - requestOverhead
 			segment = min(segment, producer.RequestBytes-requestOverhead)
 			// Until franz-go knows a broker's versions, it sizes a batch as a message set, which is up to
 			// three times as large. It spins if that exceeds a request.

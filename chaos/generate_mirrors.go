@@ -3,7 +3,6 @@ package chaos
 import (
 	"math/rand/v2"
 	"slices"
-	"strconv"
 )
 
 // mirrorSeeds is the fraction of seeds with a mirror.
@@ -32,9 +31,8 @@ func addMirror(r *rand.Rand, p *Plan) {
 // each request may be throttled.
 const mirrorBytesMin = 1 << 13
 
-// fitMirrors keeps the mirrors' fetch size below the brokers' request limit, and large enough to
-// make progress under quotas. It also raises the quotas by the mirrors' writes, because all clients
-// of a user share that user's quota.
+// fitMirrors keeps the mirrors' fetch size large enough to make progress under quotas. It also raises
+// the quotas by the mirrors' writes, because all clients of a user share that user's quota.
 func (p *Plan) fitMirrors() {
 	if len(p.Cluster.Quotas) > 0 {
 		for i := range p.Mirrors {
@@ -44,11 +42,6 @@ func (p *Plan) fitMirrors() {
 	for _, quota := range p.Cluster.Quotas {
 		for key := range quota.Limits {
 			quota.Limits[key] *= float64(1 + len(p.Mirrors))
-		}
-	}
-	if bytes, err := strconv.Atoi(p.Cluster.Config[requestMaxKey]); err == nil {
-		for i := range p.Mirrors {
-			p.Mirrors[i].PartBytes = min(p.Mirrors[i].PartBytes, bytes-2*requestOverhead)
 		}
 	}
 }
