@@ -98,6 +98,15 @@ func persist(ctx context.Context, fn func(context.Context) error) error {
 	})
 }
 
+// brokers returns the brokers that are not fenced, and fails if there are none.
+func (c *cluster) brokers(ctx context.Context) (kadm.BrokerDetails, error) {
+	brokers, err := c.admin.ListBrokers(ctx)
+	if err != nil || len(brokers) == 0 {
+		return nil, errors.Join(err, kerr.BrokerNotAvailable)
+	}
+	return brokers, nil
+}
+
 // topicState identifies a topic and its size.
 type topicState struct {
 	id         [16]byte
@@ -107,9 +116,9 @@ type topicState struct {
 // topics returns the migration's topics once all brokers agree on them.
 func (c *cluster) topics(ctx context.Context) (agreed map[string]topicState, err error) {
 	err = persist(ctx, func(ctx context.Context) error {
-		brokers, err := c.admin.ListBrokers(ctx)
-		if err != nil || len(brokers) == 0 {
-			return errors.Join(err, kerr.BrokerNotAvailable)
+		brokers, err := c.brokers(ctx)
+		if err != nil {
+			return err
 		}
 		for i, broker := range brokers {
 			response, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.client.Broker(int(broker.NodeID)))

@@ -30,8 +30,8 @@ const (
 )
 
 // producer returns a client that fails a record when the record's context is done.
-func (c *cluster) producer() (*kgo.Client, error) {
-	return kgo.NewClient(c.options(c.dial, kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+func (c *cluster) producer(more ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(c.options(c.dial, append(more, kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)...)
 }
 
 func (o *operator) newRecord(topic string, index int32, key string) *kgo.Record {

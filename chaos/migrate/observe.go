@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -127,9 +129,21 @@ func (c *cluster) records(ctx context.Context, topic string, index int32) (recor
 	return records, nil
 }
 
-// probe writes a record to every partition, and sets WriteError for those that reject it.
+// probe writes a record to every partition, and sets WriteError for those that reject it. It uses only
+// the brokers that the cluster lists, because a fenced one may not know the latest changes.
 func (o *operator) probe(ctx context.Context, c *cluster, topics map[string]*Topic) error {
-	producer, err := c.producer()
+	var listed []string
+	err := persist(ctx, func(ctx context.Context) error {
+		brokers, err := c.brokers(ctx)
+		for _, b := range brokers {
+			listed = append(listed, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	producer, err := c.producer(kgo.SeedBrokers(listed...))
 	if err != nil {
 		return err
 	}
