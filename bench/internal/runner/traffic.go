@@ -25,12 +25,15 @@ var trafficSuite = suite{
 // keyedLoad is an ordinary application's traffic, as fast as it can write.
 var keyedLoad = load{Workload: bench.Workload{
 	Name: "keyed-throughput", Partitions: 100, ReplicationFactor: 3, RecordBytes: 1024, Keys: 100_000, LingerMs: 1, BatchBytes: 128 << 10,
-	LeadInSeconds: 1, Seconds: 5, Groups: 1, Read: "beside", CommitEachPoll: true,
+	LeadInSeconds: 4, Seconds: 5, Groups: 1, Read: "beside", CommitEachPoll: true,
 }}
 
 const (
 	// roundSeconds is how long a round measures a fixed rate, after the preset's lead-in.
 	roundSeconds = 8
+	// curveLeadInSeconds precedes each rate of the latency curve. A broker is slow while it creates the
+	// topic, and near saturation it needs several times as long to work off that backlog.
+	curveLeadInSeconds = 8
 	// faultMargin is how long the producer runs before and after a fault.
 	faultMargin = chaos.Duration(4 * time.Second)
 	// searchPrecision is the ratio of a failed to a sustained rate at which a search stops.
@@ -49,10 +52,10 @@ func trafficRows(*options) []row {
 	saturated := spec{nodes: 3}
 	rows := []row{{
 		name: "keyed-throughput", cluster: saturated, portable: true, measure: measureKeyedThroughput,
-		method: "A producer builds its own batches from 1 KB records with 100,000 keys, with a linger of 1 ms, and writes to 100 partitions as fast as it can for five seconds. A consumer group reads meanwhile.",
+		method: "A producer builds its own batches from 1 KB records with 100,000 keys, with a linger of 1 ms, and writes to 100 partitions as fast as it can. A consumer group reads meanwhile. Five seconds are measured, after a lead-in of four.",
 	}, {
 		name: results.CurveRow, cluster: saturated, portable: true, measure: measureLatencyByRate,
-		method: "The load of keyed-throughput at fixed rates in records/s. The rate doubles until the producer misses it, and is then bisected.",
+		method: fmt.Sprintf("The load of keyed-throughput at fixed rates in records/s, each after a lead-in of %d seconds. The rate doubles until the producer misses it, and is then bisected.", curveLeadInSeconds),
 	}, {
 		name: "highest-rate", cluster: saturated, portable: true, measure: measureHighestRate,
 		method: "The highest rate of the workload traffic-keyed that is sustained with a p99 under 100 ms.",
@@ -106,8 +109,10 @@ func measureKeyedThroughput(r *run) {
 }
 
 func measureLatencyByRate(r *run) {
-	r.warmUpWith(keyedLoad)
-	r.sweep(keyedLoad, 5000, math.Inf(1))
+	l := keyedLoad
+	l.LeadInSeconds = curveLeadInSeconds
+	r.warmUpWith(l)
+	r.sweep(l, 5000, math.Inf(1))
 }
 
 func measureHighestRate(r *run) {
