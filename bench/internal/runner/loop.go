@@ -179,7 +179,7 @@ func (s *session) measureTurn(ctx context.Context, row row, turn results.Turn) r
 		row.measure(r)
 		r.requireNodes()
 		if r.watch != nil {
-			r.result.Disturbed = r.watch.disturbance(row.fromDisk)
+			r.result.Disturbed = cmp.Or(r.result.Disturbed, r.watch.disturbance(row.fromDisk))
 		}
 		finished = true
 	})

@@ -128,8 +128,7 @@ func (r *run) sweep(l load, firstRate int, p99MsMax float64) int {
 	l.Workload = l.Scaled(r.scale)
 	return searchRates(r.scaled(firstRate), func(rate int) bool {
 		l.Rate = rate
-		r.quiesce()
-		result := r.apply(l)
+		result := r.applyUndisturbed(l)
 		r.reportAt(results.P50, "ms", rate, result.EndToEndMs.P50)
 		r.reportAt(results.P99, "ms", rate, result.EndToEndMs.P99)
 		r.reportAt(results.Achieved, "records/s", rate, result.Produce.PerSecond())
