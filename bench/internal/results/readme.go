@@ -17,7 +17,7 @@ var headlines = []struct{ text, report, row, figure string }{
 	{"[Longest gap in a partition's writes] after its leader's process is killed", "bench-traffic", "leader-kill", "gap in writes"},
 	{"[Longest gap in a partition's writes] after a machine vanishes", "lasting-faults", "vanished-node", "gap in writes"},
 	{"[Longest gap in a partition's writes] after the active controller's machine vanishes", "lasting-faults", "vanished-controller", "gap in writes"},
-	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions on a 125 MB/s volume", "bench-volume", "20GB-1000", "start after kill -9"},
+	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions, on a volume whose reads are limited to 125 MB/s", "bench-volume", "20GB-1000", "start after kill -9"},
 }
 
 // headlineTable returns the README's table and chart. It shows Kafka's figure only if the same run
@@ -39,7 +39,7 @@ func headlineTable(reports map[string]*Report) (string, error) {
 		}
 		cell := func(side string) string {
 			if s := row.Summary(side, h.figure, 0); s.Sample != nil && row.alternated(Odradek, side) {
-				return strings.Replace(Number(s.Median())+" "+figures[i].Unit, "never s", "never", 1)
+				return strings.Replace(s.String()+" "+figures[i].Unit, "never s", "never", 1)
 			}
 			return missing
 		}
