@@ -12,8 +12,8 @@ const CurveRow, P50, P99, Achieved = "latency-by-rate", "p50", "p99", "achieved 
 const chartLeft, chartRight, chartTop, chartBottom = 60.0, 730.0, 60.0, 330.0
 
 // Chart draws the latency against the offered rate as an SVG file, or returns nil if the report
-// lacks that row. Each side's curves end at the first rate that it missed. The file has its own
-// background, so that it is legible on a dark page.
+// lacks that row. Each side's curves have the rates that most of its rounds tried, up to the first one
+// that it missed. The file has its own background, so that it is legible on a dark page.
 func (r *Report) Chart() (svg []byte) {
 	row := r.Row(CurveRow)
 	rates := map[string][]float64{}
@@ -21,7 +21,7 @@ func (r *Report) Chart() (svg []byte) {
 	missed := func(side string, rate float64) bool { return row.Summary(side, Achieved, rate).Median() < 0.98*rate }
 	for _, side := range row.Sides() {
 		for _, f := range row.Figures() {
-			if p99 := row.Summary(side, P99, f.Size); f.Name == P99 && p99.Sample != nil {
+			if p99 := row.Summary(side, P99, f.Size); f.Name == P99 && 2*len(p99.Sample) > len(row.Of(side)) {
 				rates[side] = append(rates[side], f.Size)
 				rateMax, low, high = max(rateMax, f.Size), min(low, row.Summary(side, P50, f.Size).Median()), max(high, p99.Median())
 				if missed(side, f.Size) {

@@ -186,6 +186,22 @@ func TestChartEndsAtTheFirstMissedRate(t *testing.T) {
 	}
 }
 
+// The rate 1,500 is missed in the only round that tries it, but the others sustain a higher one.
+func TestChartOmitsRatesThatFewRoundsTried(t *testing.T) {
+	r := &Report{}
+	for i, rates := range [][]float64{{1000, 2000}, {1000, 2000}, {1000, 2000, 1500}} {
+		result := Result{Side: Kafka, Round: i + 1}
+		for _, rate := range rates {
+			result.Figures = append(result.Figures, Figure{Name: P50, Size: rate, Value: 2}, Figure{Name: P99, Size: rate, Value: 20},
+				Figure{Name: Achieved, Size: rate, Value: min(rate, []float64{2000, 2000, 1200}[i])})
+		}
+		r.Add(CurveRow, "", result)
+	}
+	if chart := string(r.Chart()); strings.Count(chart, "<circle") != 4 || strings.Contains(chart, `r="3.5" fill="#fff"`) {
+		t.Errorf("got the chart %s, want two curves with two sustained rates each", chart)
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(`{"runs": {"a": {}}, "rows": [null, {"name": "r", "results": [{"side": "kafka", "run": "a", "figures": [{"name": "p99", "value": 1e300}]}]}]}`)
 	f.Fuzz(func(_ *testing.T, text string) {
