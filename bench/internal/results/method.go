@@ -95,10 +95,10 @@ const (
 // other programs used, and rereadBytes is what the round read from disk although it had written it.
 func Disturbance(otherLoad, rereadBytes float64) string {
 	switch {
-	case rereadBytes > rereadBytesMax:
-		return fmt.Sprintf("%.0f MiB of evicted data were read again", rereadBytes/(1<<20))
 	case otherLoad > otherLoadMax:
 		return fmt.Sprintf("other programs used %.0f %% of the cores", 100*otherLoad)
+	case rereadBytes > rereadBytesMax:
+		return fmt.Sprintf("%.0f MiB of evicted data were read again", rereadBytes/(1<<20))
 	}
 	return ""
 }

@@ -2,6 +2,7 @@ package results
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -38,10 +39,14 @@ func headlineTable(reports map[string]*Report) (string, error) {
 			return "", fmt.Errorf("the README needs the figure %q of the row %s in %s", h.figure, h.row, h.report)
 		}
 		cell := func(side string) string {
-			if s := row.Summary(side, h.figure, 0); s.Sample != nil && row.alternated(Odradek, side) {
-				return strings.Replace(s.String()+" "+figures[i].Unit, "never s", "never", 1)
+			s := row.Summary(side, h.figure, 0)
+			switch {
+			case s.Sample == nil || !row.alternated(Odradek, side):
+				return missing
+			case math.IsInf(s.Low, 1): // "never" has no unit.
+				return s.String()
 			}
-			return missing
+			return s.String() + " " + figures[i].Unit
 		}
 		peer := Kafka
 		for _, side := range row.Sides() {

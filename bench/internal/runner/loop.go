@@ -113,7 +113,7 @@ func (s *session) measure(ctx context.Context, turns []results.Turn) {
 			var result results.Result
 			for try := 1; try <= int(s.number("TRIES")) && ctx.Err() == nil; try++ {
 				fmt.Printf("[%d/%d, %v] %s, round %d, %s\n", i+1, len(turns), time.Since(started).Round(time.Second), turn.Row, turn.Round, turn.Side)
-				if result = s.measureTurn(ctx, row, turn); result.Disturbed == "" {
+				if result = s.measureTurn(ctx, row, turn); result.Disturbed == "" || row.oneTry {
 					break
 				}
 				fmt.Printf("  try %d was disturbed: %s\n", try, result.Disturbed)

@@ -51,6 +51,9 @@ type row struct {
 	measure func(*run)
 	// once limits a long experiment to one round.
 	once bool
+	// oneTry is set if a disturbed round is only marked as such: it is too long to repeat, or measure
+	// repeats the disturbed part itself.
+	oneTry bool
 	// cold is set if a warm-up would defeat the measurement, and fromDisk if it reads evicted data
 	// on purpose.
 	cold, fromDisk bool

@@ -39,11 +39,14 @@ type fakeSession struct {
 }
 
 func (f fakeSession) run(ctx context.Context, measure func(*run), assignments ...string) (*results.Row, error) {
+	return f.runRow(ctx, row{measure: measure}, assignments...)
+}
+
+func (f fakeSession) runRow(ctx context.Context, only row, assignments ...string) (*results.Row, error) {
 	program := filepath.Join(f.dir, "program")
 	testutil.Must(f.t, os.WriteFile(program, nil, 0o644))
-	s := suite{rows: func(*options) []row {
-		return []row{{name: "r", sides: []string{odradek, baseline}, portable: true, measure: measure}}
-	}}
+	only.name, only.sides, only.portable = "r", []string{odradek, baseline}, true
+	s := suite{rows: func(*options) []row { return []row{only} }}
 	o, err := parseOptions("fake", s, variables(append([]string{"PROGRAM=" + program, "BASELINE=" + program, "KEEP=" + f.dir, "ROUNDS=2"}, assignments...)...))
 	testutil.Must(f.t, err)
 	runErr := o.runSuite(ctx)
@@ -108,6 +111,17 @@ func TestDisturbedRoundIsRepeated(t *testing.T) {
 		if err != nil || len(row.Results) != 1 || row.Results[0].Disturbed != want || count != min(tries, 3) {
 			t.Errorf("%d tries: got %+v and the error %v after %d, want one result that is disturbed by %q", tries, row.Results, err, count, want)
 		}
+	}
+}
+
+func TestDisturbedRoundWithOneTryIsOnlyMarked(t *testing.T) {
+	count := 0
+	got, err := fakeSession{t, t.TempDir()}.runRow(t.Context(), row{oneTry: true, measure: func(r *run) {
+		count++
+		r.result.Disturbed = "noise"
+	}}, "ROUNDS=1", "SIDES=odradek")
+	if err != nil || count != 1 || got.Results[0].Disturbed != "noise" {
+		t.Errorf("got %+v and the error %v after %d tries, want a disturbed result after one", got.Results, err, count)
 	}
 }
 

@@ -25,7 +25,7 @@ var soakSuite = suite{
 			"producer.id.expiration.ms=120000", "producer.id.expiration.check.interval.ms=30000",
 			"transactional.id.expiration.ms=120000", "transaction.remove.expired.transaction.cleanup.interval.ms=30000",
 		}
-		return []row{{name: "soak", sides: []string{odradek}, once: true, measure: measureSoak, cluster: spec{nodes: 3, tls: true, metrics: true, settings: settings},
+		return []row{{name: "soak", sides: []string{odradek}, once: true, oneTry: true, measure: measureSoak, cluster: spec{nodes: 3, tls: true, metrics: true, settings: settings},
 			method: "Permanent clients write and read 20 records per second on three nodes. Meanwhile, topics are created and deleted, each with new producers and groups, " +
 				"some with TLS, transactions or compression. Offsets, producer IDs and transactional IDs expire within two minutes. " +
 				"The figures at 1 to 4 are the medians of the run's quarters, summed over the nodes. Logs and caches fill during the first, so the run fails if the last quarter " +
@@ -66,6 +66,7 @@ func measureSoak(r *run) {
 			latencies = append(latencies, p.Second.EndToEnd.P99)
 		}
 	}
+	r.startWatch()
 	var permanent *bench.Result
 	samples := make([]compare.Sample, len(gauges))
 	r.concurrently(func() { permanent = r.apply(l) }, func() {

@@ -15,7 +15,7 @@ import (
 var trafficSuite = suite{
 	title: "Everyday traffic", rows: trafficRows,
 	defaults: map[string]string{
-		"ROWS": "keyed-throughput latency-by-rate bursts durable 50-producers transactions zstd leader-kill zones",
+		"ROWS": "keyed-throughput latency-by-rate steady-latency bursts durable 50-producers transactions zstd leader-kill zones",
 		"KEEP": "bin/traffic-results", "WARMUP": "180", "WARMUP_MAX": "900",
 	},
 	method: []string{"Three nodes share the machine with their franz-go clients. Topics have three replicas, and producers use `acks=all`. CPU and memory are sums of the nodes. " +
@@ -34,6 +34,10 @@ const (
 	// curveLeadInSeconds precedes each rate of the latency curve. A broker is slow while it creates the
 	// topic, and near saturation it needs several times as long to work off that backlog.
 	curveLeadInSeconds = 8
+	// curveFirstRate is the lowest rate of the latency curve, in records/s.
+	curveFirstRate = 5000
+	// steadyLeadInSeconds allows for Kafka, whose latency on a new topic keeps falling for minutes.
+	steadyLeadInSeconds = 200
 	// faultMargin is how long the producer runs before and after a fault.
 	faultMargin = chaos.Duration(4 * time.Second)
 	// searchPrecision is the ratio of a failed to a sustained rate at which a search stops.
@@ -52,12 +56,16 @@ func trafficRows(*options) []row {
 	saturated := spec{nodes: 3}
 	rows := []row{{
 		name: "keyed-throughput", cluster: saturated, portable: true, measure: measureKeyedThroughput,
-		method: "A producer builds its own batches from 1 KB records with 100,000 keys, with a linger of 1 ms, and writes to 100 partitions as fast as it can. A consumer group reads meanwhile. Five seconds are measured, after a lead-in of four.",
+		method: fmt.Sprintf("A producer builds its own batches from 1 KB records with 100,000 keys, with a linger of 1 ms, and writes to 100 partitions as fast as it can. "+
+			"A consumer group reads meanwhile. After a lead-in of %g seconds, %g seconds are measured.", keyedLoad.LeadInSeconds, keyedLoad.Seconds),
 	}, {
-		name: results.CurveRow, cluster: saturated, portable: true, measure: measureLatencyByRate,
+		name: results.CurveRow, cluster: saturated, portable: true, oneTry: true, measure: measureLatencyByRate,
 		method: fmt.Sprintf("The load of keyed-throughput at fixed rates in records/s, each after a lead-in of %d seconds. The rate doubles until the producer misses it, and is then bisected.", curveLeadInSeconds),
 	}, {
-		name: "highest-rate", cluster: saturated, portable: true, measure: measureHighestRate,
+		name: "steady-latency", cluster: saturated, portable: true, once: true, measure: measureSteadyLatency,
+		method: fmt.Sprintf("The load of keyed-throughput at %s records/s, after it has run on the same topic for %d seconds.", results.Number(curveFirstRate), steadyLeadInSeconds),
+	}, {
+		name: "highest-rate", cluster: saturated, portable: true, oneTry: true, measure: measureHighestRate,
 		method: "The highest rate of the workload traffic-keyed that is sustained with a p99 under 100 ms.",
 	}}
 	for _, name := range []string{"bursts", "4-producers", "50-producers", "fan-out", "transactions", "zstd", "lz4", "retention", "keyed"} {
@@ -112,7 +120,13 @@ func measureLatencyByRate(r *run) {
 	l := keyedLoad
 	l.LeadInSeconds = curveLeadInSeconds
 	r.warmUpWith(l)
-	r.sweep(l, 5000, math.Inf(1))
+	r.sweep(l, curveFirstRate, math.Inf(1))
+}
+
+func measureSteadyLatency(r *run) {
+	l := keyedLoad
+	l.Rate, l.LeadInSeconds, l.Seconds = curveFirstRate, steadyLeadInSeconds, roundSeconds
+	r.measureFixedRate(l)
 }
 
 func measureHighestRate(r *run) {

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -21,7 +20,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"odradek/bench"
 	"odradek/bench/internal/jit"
 	"odradek/bench/internal/pagecache"
 	"odradek/bench/internal/results"
@@ -192,22 +190,6 @@ func (r *run) startWatch() {
 		r.watch = &watch{workDir: r.workDir, current: map[int][2]float64{}}
 		r.watch.restart()
 		r.every(250*time.Millisecond, func(int32) { r.watch.sample() })
-	}
-}
-
-// applyUndisturbed runs one of a round's many workloads, and repeats only that one if it is disturbed.
-// Over a whole round, a burst of other load would be averaged away, and harmless reads would add up.
-func (r *run) applyUndisturbed(l load) *bench.Result {
-	for try := 1; ; try++ {
-		r.quiesce()
-		r.watch.restart()
-		result := r.apply(l)
-		disturbed := r.watch.disturbance(r.row.fromDisk)
-		if disturbed == "" || try >= int(r.number("TRIES")) {
-			r.result.Disturbed = cmp.Or(r.result.Disturbed, disturbed)
-			return result
-		}
-		fmt.Printf("  try %d at %d records/s was disturbed: %s\n", try, l.Rate, disturbed)
 	}
 }
 

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"cmp"
 	"crypto/tls"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -66,6 +68,22 @@ func (r *run) apply(l load) *bench.Result {
 		r.connect()
 	}
 	return result
+}
+
+// applyUndisturbed runs one of a round's many workloads, and repeats only that one if it is disturbed.
+// Over a whole round, a burst of other load would be averaged away, and harmless reads would add up.
+func (r *run) applyUndisturbed(l load) *bench.Result {
+	for try := 1; ; try++ {
+		r.quiesce()
+		r.watch.restart()
+		result := r.apply(l)
+		disturbed := r.watch.disturbance(r.row.fromDisk)
+		if disturbed == "" || try >= int(r.number("TRIES")) {
+			r.result.Disturbed = cmp.Or(r.result.Disturbed, disturbed)
+			return result
+		}
+		fmt.Printf("  try %d at %d records/s was disturbed: %s\n", try, l.Rate, disturbed)
+	}
 }
 
 // warmUpWith warms the side up with a workload, without its faults and delays.
