@@ -95,9 +95,11 @@ func (l *Leader) scanTier(t metadata.Tier) (*recovery, error) {
 }
 
 // chainSegments is for a listing that may have leftovers of failed uploads. It returns segments from
-// t.Start to t.End, each of which ends exactly where the next starts.
+// t.Start to t.End, each of which ends exactly where the next starts. Of several such chains, it
+// chooses one that lacks the fewest indexes.
 func (l *Leader) chainSegments(stored listing, t metadata.Tier) (chain []format.Segment, err error) {
 	byNext := map[int64]format.Segment{} // the last segment of a chain from t.Start, by its end
+	unindexed := map[int64]int{}         // how many segments of that chain have no index
 	contents := map[format.Range][]format.Chunk{}
 	for _, s := range stored.segmentsExcept(&format.Manifest{}) {
 		if _, follows := byNext[s.Base]; !follows && s.Base > t.Start || s.Base >= t.End || format.IsDamage(l.schedule.scanFailures.byStem[s.Stem]) {
@@ -115,7 +117,14 @@ func (l *Leader) chainSegments(stored listing, t metadata.Tier) (chain []format.
 		if other, found := contents[offsets]; found && !slices.Equal(other, index.Chunks) {
 			return nil, errUnrecoverable // nothing shows which of the two is right
 		}
-		byNext[s.Next], contents[offsets] = s, index.Chunks
+		contents[offsets] = index.Chunks
+		count := unindexed[s.Base]
+		if !stored.has(s.Stem + format.IndexSuffix) {
+			count++
+		}
+		if fewest, found := unindexed[s.Next]; !found || count <= fewest {
+			byNext[s.Next], unindexed[s.Next] = s, count
+		}
 	}
 	for next := t.End; next > t.Start || len(chain) == 0; {
 		s, found := byNext[next]

@@ -391,6 +391,30 @@ func TestLeftoverDoesNotPreventTheRecoveryOfAManifest(t *testing.T) {
 	}
 }
 
+// An upload that fails halfway leaves a segment without an index, which no read can use.
+func TestRecoveredManifestPrefersSegmentsWithIndexes(t *testing.T) {
+	withFixture(t, nil, func(t *testing.T, f *fixture) {
+		f.fill(40)
+		f.flush()
+		f.evict()
+		before, err := f.leader.manifest(f.state())
+		testutil.Must(t, err)
+		for _, s := range before.Segments {
+			leftover := s.Stem[:len(s.Stem)-16] + strings.Repeat("f", 16) // sorts last
+			testutil.Must(t, f.Copy(t.Context(), partition.Prefix()+s.Stem+format.LogSuffix, partition.Prefix()+leftover+format.LogSuffix))
+		}
+		f.lose(f.keys(format.ManifestSuffix)...)
+		f.elect()
+		pass(1)
+		after, err := format.Load(t.Context(), &f.Memory, partition, f.state().Manifest)
+		testutil.Must(t, err)
+		if !slices.EqualFunc(after.Segments, before.Segments, func(a, b format.Segment) bool { return a.Stem == b.Stem }) {
+			t.Errorf("the manifest has the segments %+v, want %+v", after.Segments, before.Segments)
+		}
+		f.expectIntact(0)
+	})
+}
+
 // copyFromOtherPartition stores a segment with other records than s, and another partition's index.
 func (f *fixture) copyFromOtherPartition(s format.Segment, stem string) {
 	content, err := store.GetBytes(f.node.ctx, &f.Memory, partition.Prefix()+s.Stem+format.LogSuffix, 1<<20)
