@@ -189,12 +189,16 @@ func (r *run) reportMissed() {
 }
 
 // reportOverdue reports work that missed a deadline in the heal phase, unless an outage that needed an
-// operator has delayed it. A producer's topics share its buffer, so one partition can block them all.
+// operator, or a producer's own backoff, has delayed it. A producer's topics share its buffer, so one
+// partition can block them all.
 func (r *run) reportOverdue(items []oracle.Item) {
 	for _, item := range items {
-		if slices.ContainsFunc(r.progress.Outages, func(p history.Partition) bool { return item.Partition.Topic == "" || item.Partition == p }) {
+		switch {
+		case slices.ContainsFunc(r.progress.Outages, func(p history.Partition) bool { return item.Partition.Topic == "" || item.Partition == p }):
 			r.view.Ledger.Excuse(item.Check, oracle.BlockedByOutage, item.Subject)
-		} else {
+		case oracle.SeeksOldAddresses(&r.plan, item):
+			r.view.Ledger.Excuse(item.Check, oracle.OldAddresses, item.Subject)
+		default:
 			r.violate(item.Check, item.Detail)
 		}
 	}

@@ -34,6 +34,7 @@ const (
 	StaticRejoin       Excuse = "static-rejoin"
 	GarbledHeader      Excuse = "garbled-header"
 	UncopiedTail       Excuse = "uncopied-tail"
+	OldAddresses       Excuse = "old-addresses"
 )
 
 // Excuses returns the condition of each excuse.
@@ -66,6 +67,7 @@ func Excuses() map[Excuse]string {
 		EligibleAgain:      "The restarted node lost its eligibility as required, and regained it through the ISR before it reported that it was ready.",
 		GarbledHeader:      "The node's disk corrupts some reads. A batch whose header seems corrupt is sent as it is, and the read for the response may be intact.",
 		UncopiedTail:       "The partition's leader keeps its session, and has acknowledged a record with acks=1 that its fault keeps from being replicated. As in Kafka, it is not replaced.",
+		OldAddresses:       "All nodes have changed their addresses. Each producer of the topic waits so long between attempts that it can't try every old address, and then a bootstrap server, before the heal phase ends.",
 		StaticRejoin:       "A partition was added to a topic of a classic group whose static members restart, and was never processed. As in Kafka, a static leader that restarts gets no rebalance, so it can miss the partition until the next one.",
 	}
 }
