@@ -73,7 +73,7 @@ func (r *Report) Chart() (svg []byte) {
 			add(`<g stroke="%s" stroke-width="2"><polyline points="%s" fill="none" stroke-dasharray="%s"/>%s</g>`, colour, points, curve[1], dots)
 		}
 	}
-	if why := r.NoRatio(row, Odradek, Kafka); why != "" {
+	if why := row.NoRatio(Odradek, Kafka); why != "" {
 		text(10, 390, "", "The curves do not rank the brokers: "+why+".")
 	}
 	return append(svg, "</svg>\n"...)

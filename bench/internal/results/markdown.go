@@ -33,13 +33,11 @@ func (row *Row) Figures() (all []Figure) {
 // A Summary is one figure of one side over all rounds. A wait that never ended is infinite.
 type Summary struct {
 	compare.Sample
-	Low, High float64
-	Limit     string // the bottlenecks, separated by slashes
+	Limit string // the bottlenecks, separated by slashes
 }
 
 // Summary returns the values of a figure at a size.
-func (row *Row) Summary(side, name string, size float64) Summary {
-	s := Summary{Low: math.Inf(1), High: math.Inf(-1)}
+func (row *Row) Summary(side, name string, size float64) (s Summary) {
 	var limits []string
 	for _, result := range row.Of(side) {
 		for _, f := range result.Figures {
@@ -49,10 +47,7 @@ func (row *Row) Summary(side, name string, size float64) Summary {
 			if f.Never {
 				f.Value = math.Inf(1)
 			}
-			if f.High == 0 {
-				f.Low, f.High = f.Value, f.Value
-			}
-			s.Sample, s.Low, s.High, limits = append(s.Sample, f.Value), min(s.Low, f.Low), max(s.High, f.High), appendNew(limits, f.Limit)
+			s.Sample, limits = append(s.Sample, f.Value), appendNew(limits, f.Limit)
 		}
 	}
 	s.Limit = strings.Join(limits, "/")
@@ -65,7 +60,7 @@ func (s Summary) String() string {
 		return missing
 	}
 	text := Number(s.Median())
-	if low, high := Number(s.Low), Number(s.High); low != high {
+	if low, high := Number(slices.Min(s.Sample)), Number(slices.Max(s.Sample)); low != high {
 		text += " (" + low + "–" + high + ")"
 	}
 	if s.Limit != "" {
@@ -112,7 +107,7 @@ func (r *Report) Markdown(source string) string {
 	runs := r.usedRuns()
 	for _, row := range r.Rows {
 		if len(row.Results) > 0 {
-			blocks = append(blocks, "## "+row.Name, row.Method, r.table(row), r.remarks(row, runs))
+			blocks = append(blocks, "## "+row.Name, row.Method, r.table(row), row.remarks(runs))
 		}
 	}
 	for i, id := range runs {
@@ -128,10 +123,6 @@ func (r *Report) Markdown(source string) string {
 			text += ", at commit " + run.Commit
 		}
 		blocks = append(blocks, fmt.Sprint("## Run ", i+1), text)
-		if run.EarlierMethod != nil {
-			blocks = append(blocks, "**This run used an earlier method.** Its figures are copied from its report, which lacks the individual rounds.")
-			blocks = append(blocks, run.EarlierMethod...)
-		}
 	}
 	return strings.Join(slices.DeleteFunc(blocks, func(block string) bool { return block == "" }), "\n\n") + "\n"
 }
@@ -164,7 +155,7 @@ func (r *Report) table(row *Row) string {
 				return ratio(of(side, f), of(side, figures[slices.IndexFunc(figures, func(g Figure) bool { return g.Name == f.Name })]))
 			})
 		}
-		if side != sides[0] && r.NoRatio(row, sides[0], side) == "" {
+		if side != sides[0] && row.NoRatio(sides[0], side) == "" {
 			column("ratio", func(f Figure) string { return ratio(of(sides[0], f), of(side, f)) })
 		}
 	}
@@ -172,7 +163,7 @@ func (r *Report) table(row *Row) string {
 }
 
 // remarks lists each side's runs, warm-up, caveats and failures, and why ratios are missing.
-func (r *Report) remarks(row *Row, runs []string) string {
+func (row *Row) remarks(runs []string) string {
 	var lines []string
 	sides := row.Sides()
 	for _, side := range sides {
@@ -183,21 +174,16 @@ func (r *Report) remarks(row *Row, runs []string) string {
 				facts = appendNew(facts, fmt.Sprintf("%s after a warm-up of %.0f s", map[bool]string{true: "settled", false: "not settled"}[w.Settled], w.Seconds))
 			}
 			for _, note := range append(slices.Clone(result.Notes), result.Disturbed, result.Error) {
-				if note != "" && result.Round > 0 {
-					note = fmt.Sprintf("round %d: %s", result.Round, note)
-				}
 				if note != "" {
-					events = append(events, strings.Join(strings.Fields(note), " "))
+					events = append(events, fmt.Sprintf("round %d: %s", result.Round, strings.Join(strings.Fields(note), " ")))
 				}
 			}
 		}
-		if rounds := row.Of(side); rounds[0].Round > 0 {
-			facts = append(facts, fmt.Sprint("rounds: ", len(rounds)))
-		}
+		facts = append(facts, fmt.Sprint("rounds: ", len(row.Of(side))))
 		lines = append(lines, "- "+title(side)+": "+strings.Join(append(facts, events...), "; ")+".")
 	}
 	for _, side := range sides[1:] {
-		if why := r.NoRatio(row, sides[0], side); why != "" {
+		if why := row.NoRatio(sides[0], side); why != "" {
 			lines = append(lines, "- No ratio to "+title(side)+": "+why+".")
 		}
 	}

@@ -33,7 +33,7 @@ func (r *Report) Plan(name string, sides, again []string, rounds int, now Run) (
 		}
 	}
 	row.Results = slices.DeleteFunc(row.Results, func(saved Result) bool {
-		surplus := slices.Contains(sides, saved.Side) && (saved.Round < 1 || saved.Round > rounds)
+		surplus := slices.Contains(sides, saved.Side) && saved.Round > rounds
 		return surplus || slices.Contains(turns, Turn{name, saved.Side, saved.Round})
 	})
 	return turns
@@ -104,14 +104,12 @@ func Disturbance(otherLoad, rereadBytes float64) string {
 }
 
 // NoRatio returns why two sides of a row must not have a ratio, or "" if they may.
-func (r *Report) NoRatio(row *Row, first, second string) string {
+func (row *Row) NoRatio(first, second string) string {
 	if !row.alternated(first, second) {
 		return "the sides did not alternate in one run"
 	}
 	for _, result := range slices.Concat(row.Of(first), row.Of(second)) {
 		switch {
-		case r.Runs[result.Run].EarlierMethod != nil:
-			return "the figures come from an earlier method, which did not require a settled warm-up"
 		case result.Error != "":
 			return "a round failed"
 		case result.Disturbed != "":

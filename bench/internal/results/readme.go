@@ -18,7 +18,9 @@ var headlines = []struct{ text, report, row, figure string }{
 	{"[Longest gap in a partition's writes] after its leader's process is killed", "bench-traffic", "leader-kill", "gap in writes"},
 	{"[Longest gap in a partition's writes] after a machine vanishes", "lasting-faults", "vanished-node", "gap in writes"},
 	{"[Longest gap in a partition's writes] after the active controller's machine vanishes", "lasting-faults", "vanished-controller", "gap in writes"},
-	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions, on a volume whose reads are limited to 125 MB/s", "bench-volume", "20GB-1000", "start after kill -9"},
+	{"[Restart after `kill -9`] with 2 GB in 1,000 partitions, on a volume whose reads are limited to 125 MB/s", "bench-volume", "2GB-1000", "start after kill -9"},
+	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions, on the same volume", "bench-volume", "20GB-1000", "start after kill -9"},
+	{"[Reading uncached records] with 2 GB in 1,000 partitions, on the same volume", "bench-volume", "2GB-1000", "a consumer reads cold data"},
 }
 
 // headlineTable returns the README's table and chart. It shows Kafka's figure only if the same run
@@ -43,7 +45,7 @@ func headlineTable(reports map[string]*Report) (string, error) {
 			switch {
 			case s.Sample == nil || !row.alternated(Odradek, side):
 				return missing
-			case math.IsInf(s.Low, 1): // "never" has no unit.
+			case math.IsInf(slices.Min(s.Sample), 1): // "never" has no unit.
 				return s.String()
 			}
 			return s.String() + " " + figures[i].Unit
@@ -55,7 +57,7 @@ func headlineTable(reports map[string]*Report) (string, error) {
 			}
 		}
 		label := strings.Replace(h.text, "]", fmt.Sprintf("](%s/%s.md#%s)", PublishedDir, h.report, strings.ToLower(h.row)), 1)
-		if why := report.NoRatio(row, Odradek, peer); why != "" {
+		if why := row.NoRatio(Odradek, peer); why != "" {
 			reasons = appendNew(reasons, why)
 			label += " " + mark(why)
 		}

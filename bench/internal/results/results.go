@@ -33,8 +33,6 @@ type Run struct {
 	// Settings are the variables on which the figures depend, including their defaults.
 	Settings string            `json:"settings,omitempty"`
 	Versions map[string]string `json:"versions"` // by side
-	// EarlierMethod is set if the figures were copied from a report that predates the runner.
-	EarlierMethod []string `json:"earlier_method,omitempty"`
 }
 
 // A Row holds the rounds of one experiment on all sides.
@@ -47,8 +45,8 @@ type Row struct {
 // A Result is one round of a row on one side.
 type Result struct {
 	Side  string `json:"side"`
-	Run   string `json:"run"`             // a key of Report.Runs
-	Round int    `json:"round,omitempty"` // from 1, or 0 if the figures are medians of an earlier method
+	Run   string `json:"run"`   // a key of Report.Runs
+	Round int    `json:"round"` // from 1
 	// Cold is set if a warm-up would defeat the measurement, as for the time that a start takes.
 	Cold    bool     `json:"cold,omitempty"`
 	Warmup  *Warmup  `json:"warmup,omitempty"`
@@ -69,9 +67,6 @@ type Figure struct {
 	Value float64 `json:"value"`
 	// Never replaces the value of a wait that did not end.
 	Never bool `json:"never,omitempty"`
-	// Low and High are the range of the rounds, if the value is their median.
-	Low  float64 `json:"low,omitempty"`
-	High float64 `json:"high,omitempty"`
 	// Limit is the bottleneck of a rate, as in bench.Part.
 	Limit string `json:"limit,omitempty"`
 }

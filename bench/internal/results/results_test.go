@@ -123,18 +123,17 @@ func TestDisturbance(t *testing.T) {
 }
 
 func TestRatioNeedsTheWholeMethod(t *testing.T) {
-	for want, change := range map[string]func(*Report, *Result){
-		"| p99, ms | 1.5 (1–2) | 3 (2–4) | 0.5 |":        func(*Report, *Result) {},
-		"| odradek | Kafka | ratio |":                    func(_ *Report, last *Result) { last.Warmup, last.Cold = nil, true },
-		"No ratio to Kafka: the sides did not alternate": func(_ *Report, last *Result) { last.Run = "b" },
-		"No ratio to Kafka: the warm-up of Kafka did":    func(_ *Report, last *Result) { last.Warmup.Settled = false },
-		"No ratio to Kafka: there was no warm-up":        func(_ *Report, last *Result) { last.Warmup = nil },
-		"No ratio to Kafka: a round was disturbed":       func(_ *Report, last *Result) { last.Disturbed = "x" },
-		"No ratio to Kafka: a round failed":              func(_ *Report, last *Result) { last.Error = "x" },
-		"No ratio to Kafka: the figures come from an":    func(r *Report, _ *Result) { r.Runs["a"] = Run{EarlierMethod: []string{"x"}} },
+	for want, change := range map[string]func(*Result){
+		"| p99, ms | 1.5 (1–2) | 3 (2–4) | 0.5 |":        func(*Result) {},
+		"| odradek | Kafka | ratio |":                    func(last *Result) { last.Warmup, last.Cold = nil, true },
+		"No ratio to Kafka: the sides did not alternate": func(last *Result) { last.Run = "b" },
+		"No ratio to Kafka: the warm-up of Kafka did":    func(last *Result) { last.Warmup.Settled = false },
+		"No ratio to Kafka: there was no warm-up":        func(last *Result) { last.Warmup = nil },
+		"No ratio to Kafka: a round was disturbed":       func(last *Result) { last.Disturbed = "x" },
+		"No ratio to Kafka: a round failed":              func(last *Result) { last.Error = "x" },
 	} {
 		r := sampleReport()
-		change(r, &r.Row("r").Results[3])
+		change(&r.Row("r").Results[3])
 		page := r.Markdown("r.json")
 		if !strings.Contains(page, want) || strings.Contains(page, "| ratio |") == strings.HasPrefix(want, "No ratio") {
 			t.Errorf("want %q, and either ratios or a reason, in:\n%s", want, page)

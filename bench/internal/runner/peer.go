@@ -218,7 +218,7 @@ func comparisonLines(o *options, report *results.Report) (text string) {
 	for _, selected := range o.rows {
 		row := report.Row(selected.name)
 		for _, side := range slices.DeleteFunc(row.Sides(), func(side string) bool { return side == odradek }) {
-			why := report.NoRatio(row, odradek, side)
+			why := row.NoRatio(odradek, side)
 			for _, f := range row.Figures() {
 				ours, theirs := row.Summary(odradek, f.Name, 0), row.Summary(side, f.Name, 0)
 				if strings.HasSuffix(f.Name, "_cpu") || ours.Sample == nil || theirs.Sample == nil {
