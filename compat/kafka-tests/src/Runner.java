@@ -38,7 +38,6 @@ public final class Runner implements TestExecutionListener {
 
     /** Each argument is CLASS or CLASS#METHOD[,METHOD…], with a full or simple class name. */
     public static void main(String[] arguments) throws Exception {
-        Guard.install();
         Runtime.getRuntime().addShutdownHook(new Thread(Node::killAll));
         Files.createDirectories(OUT.resolve("failures"));
         results = new PrintStream(OUT.resolve("results.tsv").toFile());
