@@ -30,7 +30,7 @@ bin/seaweedfs/bin/weed:
 	micromamba create -y -q -p "$(CURDIR)/bin/seaweedfs" -c conda-forge seaweedfs=4.18
 
 examples-test: build ## run the examples of docs/stream-and-batch.md and docs/testing-a-service.md; installs Java, Maven, PostgreSQL and Python's venv (Debian) if missing
-	@command -v javac >/dev/null && command -v mvn >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends default-jdk-headless maven; }
+	@command -v javac >/dev/null && command -v mvn >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends openjdk-25-jdk-headless maven; }
 	@python3 -c 'import ensurepip' 2>/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends python3-venv; }
 	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || { apt-get update -q && apt-get install -y -q --no-install-recommends postgresql; }
 	@examples/stream-and-batch/check
@@ -43,7 +43,7 @@ service-kinds-test: build ## check the checklist's verdicts for a correct and a 
 report-test: build ## test HTML reports in a browser; installs chromium (Debian) if missing, and playwright-core
 	@command -v chromium >/dev/null || apt-get install -y --no-install-recommends chromium
 	@dir=$$(mktemp -d); trap 'rm -rf '$$dir EXIT; mkdir -p $(SHOTS); \
-	  npm install --silent --no-audit --no-fund --prefix $$dir playwright-core@1.65.1; \
+	  npm install --silent --no-audit --no-fund --prefix $$dir playwright-core@1.66.1; \
 	  $(GO_TEST) ./reports -count=1 -run TestSamplePages -args -pages $$dir; \
 	  bin/odradek sim --seed $(SEED) --report $$dir/seed-$(SEED).html | tail -1; \
 	  NODE_PATH=$$dir/node_modules node reports/browser/check.cjs $(SHOTS) $$dir/*.html reports/published/*.html; \
@@ -52,7 +52,7 @@ report-test: build ## test HTML reports in a browser; installs chromium (Debian)
 console-test: build ## use the console in a browser, with screenshots in SHOTS=directory; installs chromium (Debian) if missing, and playwright-core
 	@command -v chromium >/dev/null || apt-get install -y --no-install-recommends chromium
 	@dir=$$(mktemp -d); trap 'rm -rf '$$dir EXIT; mkdir -p $(SHOTS); \
-	  npm install --silent --no-audit --no-fund --prefix $$dir playwright-core@1.65.1 oauth2-mock-server@9.3.0; \
+	  npm install --silent --no-audit --no-fund --prefix $$dir playwright-core@1.66.1 oauth2-mock-server@9.4.0; \
 	  NODE_PATH=$$dir/node_modules internal/console/browser/run bin/odradek $(SHOTS); \
 	  echo "screenshots: $(SHOTS)"
 

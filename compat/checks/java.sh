@@ -193,7 +193,7 @@ perf() {
 withRegistry() {
   local address=${BOOTSTRAP%%,*}
   # Without the agent, which needs Kafka's classes.
-  JDK_JAVA_OPTIONS='' mvn -B -q -f "$(dirname "$0")/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath "$1" -Dmdep.outputFile="$work/jars"
+  JDK_JAVA_OPTIONS='' mvn -B -q -f "$(dirname "$0")/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath "$1" -Dmdep.outputFile="$work/jars"
   jars=$(cat "$work/jars") address=${address%:*}:$((${address##*:} + 30))
   registry=http://$address
   [ -n "${SECURED:-}" ] || return 0

@@ -65,7 +65,7 @@ async function main () {
     await produce(name, values(10))
     await consume(name, 10, group)
     same((await admin.listGroups()).has(group), true)
-    same((await admin.describeGroups({ groups: [group] })).get(group).state, 'EMPTY')
+    same((await admin.describeGroups({ groups: [group] })).get(group).state, 'Empty')
     await admin.deleteGroups({ groups: [group] })
     await admin.deleteTopics({ topics: [name] })
     await until(async () => !(await admin.listTopics()).includes(name))

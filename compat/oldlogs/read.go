@@ -18,11 +18,10 @@ const smallFetchBytes = 100
 
 // The limitations that clients have on any broker.
 var (
-	// These return markers or aborted records like any other record. @platformatic/kafka drops only
-	// a producer's last aborted transaction of a response, and only if the response has its marker.
-	withoutTransactions = []string{"kafka-go", "kafka-python-2.0", "platformatic-kafka"}
-	// These need further packages or a later Node.js for some codecs.
-	withoutCodecs = []string{"kafkajs", "platformatic-kafka"}
+	// These return markers or aborted records like any other record.
+	withoutTransactions = []string{"kafka-go", "kafka-python-2.0"}
+	// These need further packages for some codecs.
+	withoutCodecs = []string{"kafkajs"}
 )
 
 // pass is one run of a client, which reads some topics of one cluster to their ends.
