@@ -6,7 +6,7 @@ SHELL := bash
 # A simulation's hash depends on every byte of the guest, so the build must not depend on the
 # machine, the checkout or the installed Go. Any other Go version downloads this toolchain as a
 # module.
-GUEST_BUILD := GOWORK=$(CURDIR)/bin/go.work GOOS=wasip1 GOARCH=wasm GOTOOLCHAIN=go1.26.8 GOEXPERIMENT= GOWASM= GOFLAGS= GOGC=$(or $(GOGC),800) go build -trimpath -buildvcs=false
+GUEST_BUILD := GOWORK=$(CURDIR)/bin/go.work GOOS=wasip1 GOARCH=wasm GOTOOLCHAIN=go1.27.5 GOEXPERIMENT= GOWASM= GOFLAGS= GOGC=$(or $(GOGC),800) go build -trimpath -buildvcs=false
 # Every Go command, also in scripts and tests, uses the same flags, so that all share the build cache.
 export GOFLAGS := -trimpath
 # Go with the patched copy of wazero (sim/engine), which runs simulations faster. A larger heap saves

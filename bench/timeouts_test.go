@@ -25,7 +25,7 @@ func TestRunFailsWhenBrokerStopsResponding(t *testing.T) {
 		"records, hangs":         {records, kmsg.Produce, 50, hang, "produce: nothing was acknowledged for 30s, after ", stallTimeout},
 		"records, dies":          {records, kmsg.Produce, 50, die, "produce: nothing was acknowledged for 30s, after ", stallTimeout},
 		"concurrent read, hangs": {beside, kmsg.Produce, 50, hang, "produce: nothing was acknowledged for 30s, after ", stallTimeout},
-		"concurrent read, dies":  {beside, kmsg.Produce, 50, die, "consume: unable to join group session: unable to dial", stallTimeout},
+		"concurrent read, dies":  {beside, kmsg.Produce, 50, die, "produce: nothing was acknowledged for 30s, after ", stallTimeout},
 		"batches, hangs":         {batches, kmsg.Produce, 50, hang, "produce: nothing was acknowledged for 30s, after ", stallTimeout},
 		"reading batches, hangs": {batches, kmsg.Fetch, 2, hang, "consume: nothing was read for 30s, after ", stallTimeout},
 		"creating topics, hangs": {records, kmsg.CreateTopics, 1, hang, "topics: ", setUpMax},

@@ -18,7 +18,7 @@ bin/embed.json: bin/odradek.wasm
 
 # bin/release/OS-ARCH is the release binary. It is reproducible on any machine.
 bin/release/%: FORCE bin/go.work bin/embed.json
-	@GOTOOLCHAIN=go1.26.8 CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -buildvcs=false -overlay bin/embed.json \
+	@GOTOOLCHAIN=go1.27.5 CGO_ENABLED=0 GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) $(GO) build -buildvcs=false -overlay bin/embed.json \
 	  -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)" -v -o $@/ ./cmd/odradek 2> >($(PROGRESS) >&2)
 
 # Manual pages and shell completions, laid out as in /usr/share.

@@ -24,8 +24,16 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
+      - uses: actions/setup-python@v6 # reads .python-version
       # The targets install packages and create namespaces, which needs root.
       - run: sudo env "PATH=$PATH" .ci/run
 
@@ -44,8 +52,16 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "26"
+      - uses: actions/setup-python@v6 # reads .python-version
       - if: matrix.target == 'test-release'
         uses: mamba-org/setup-micromamba@v2 # installs SeaweedFS for make tiering-test
       - run: sudo env "PATH=$PATH" make ${{ matrix.target }}

@@ -24,6 +24,7 @@ import (
 	"odradek/broker/wire"
 	"odradek/internal/protocol/backuprpc"
 	"odradek/internal/protocol/clientload"
+	"odradek/internal/protocol/errorresponse"
 	"odradek/internal/protocol/problem"
 )
 
@@ -276,7 +277,7 @@ type replier interface {
 func (c call) reply(resp kmsg.Response) {
 	wait := c.meter.end()
 	throttle(resp, wait)
-	finishErrors(c.requests, resp)
+	errorresponse.Finish(resp, c.requests.Failed)
 	encoded := wire.EncodeResponse(c.Header, resp)
 	encoded.Mute = wait
 	c.Reply(encoded)

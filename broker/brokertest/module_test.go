@@ -47,7 +47,7 @@ func TestUsableFromAnotherModule(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for name, content := range map[string]string{
-		"go.mod": "module example.org/shop\n\ngo 1.26.0\n\nreplace odradek => " + root + "\n", "go.sum": string(sums), "shop_test.go": otherModuleTest,
+		"go.mod": "module example.org/shop\n\ngo 1.27.0\n\nreplace odradek => " + root + "\n", "go.sum": string(sums), "shop_test.go": otherModuleTest,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644); err != nil {
 			t.Fatal(err)

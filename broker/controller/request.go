@@ -230,6 +230,9 @@ func (c *Controller) tryAt(ctx context.Context, address string, req kmsg.Request
 		return nil, 0, "", err
 	}
 	body := req.AppendTo(nil)
+	if body == nil { // a string is too long to be encoded
+		return nil, 0, "", fmt.Errorf("%w: a field is too long", errUnsupported)
+	}
 	if len(body) > frameBytesMax-requestHeader {
 		return nil, 0, "", fmt.Errorf("%w: %d bytes", errUnsupported, len(body))
 	}

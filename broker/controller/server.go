@@ -9,6 +9,8 @@ import (
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/internal/protocol/errorresponse"
 )
 
 // responsesQueuedMax limits the unsent responses per connection. A node that stops reading is
@@ -102,6 +104,7 @@ func (c *Controller) serveOne(s *serverConn, f requestFrame) error {
 		} else if err != nil {
 			reply.status, reply.leader = statusNotController, c.raft.LeaderAddress()
 		} else {
+			errorresponse.Finish(resp, nil)
 			reply.body = resp.AppendTo(nil)
 		}
 		s.send(reply)

@@ -86,10 +86,16 @@ type Call struct {
 	closeErr  error         // if set, close the connection after the responses to earlier calls
 }
 
-// Reply sends a response, and takes over its ownership.
+// Reply sends a response, and takes over its ownership. If the response could not be encoded, Reply
+// closes the connection instead.
 func (c *Call) Reply(response wire.Response) {
 	if response.IsZero() {
 		panic("server: Reply without a response")
+	}
+	if err := response.Err(); err != nil {
+		response.Release()
+		c.Disconnect(err)
+		return
 	}
 	c.conn.complete(c, response, nil)
 }

@@ -57,6 +57,24 @@ func TestNoReplyAndDisconnect(t *testing.T) {
 	c.expectClosed()
 }
 
+func TestResponseThatCannotBeEncodedClosesConnection(t *testing.T) {
+	_, network := start(t, Config{Handler: handlerFunc(func(_ context.Context, call *Call) {
+		if call.Header.CorrelationID == 1 {
+			call.Reply(empty(call))
+			return
+		}
+		long := new(strings.Repeat("x", wire.StringBytesMax+1))
+		resp := &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{
+			Configs: []kmsg.DescribeConfigsResponseResourceConfig{{Value: long}},
+		}}}
+		call.Reply(wire.EncodeResponse(wire.Header{Key: resp.Key(), Version: 1}, resp))
+	})})
+	c := dial(t, network)
+	c.send(slices.Concat(heartbeat(1), heartbeat(2)))
+	c.expect(1)
+	c.expectClosed()
+}
+
 // Requests before the Disconnect get their responses, and later ones do not.
 func TestDisconnectFollowsEarlierResponses(t *testing.T) {
 	calls := make(chan *Call, 3)

@@ -134,7 +134,9 @@ func (c *Conn) roundTrip(ctx context.Context, req kmsg.Request, resp kmsg.Respon
 func (c *Conn) exchange(req kmsg.Request, resp kmsg.Response) error {
 	c.releaseLast()
 	c.sent++
-	c.out = c.formatter.AppendRequest(c.out[:0], req, c.sent)
+	if c.out = c.formatter.AppendRequest(c.out[:0], req, c.sent); c.out == nil {
+		return fieldTooLong(req.Key())
+	}
 	if _, err := c.conn.Write(c.out); err != nil {
 		return err
 	}

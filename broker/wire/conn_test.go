@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -166,6 +167,19 @@ func TestExpiredContextBreaksConn(t *testing.T) {
 		}
 		close(hang)
 		conn.Close()
+	})
+}
+
+func TestRequestThatCannotBeEncodedFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := peer(t, func(wire.Header, kmsg.Request) []byte { return nil })
+		defer conn.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		req := &kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{{Topic: new(strings.Repeat("x", wire.StringBytesMax+1))}}}
+		if _, err := conn.Do(ctx, req); err == nil || !strings.Contains(err.Error(), "too long") {
+			t.Errorf("got %v, want an error about the field's length", err)
+		}
 	})
 }
 

@@ -300,6 +300,19 @@ func stringsOf(v reflect.Value) (all []reflect.Value) {
 	return all
 }
 
+// lengthened adds one byte to the compact string s in a frame. kmsg does not encode a string that is
+// too long.
+func lengthened(frame []byte, s string) []byte {
+	compact := func(s string) []byte { return append(binary.AppendUvarint(nil, uint64(len(s)+1)), s...) }
+	tagged := func(s string) []byte {
+		return append(binary.AppendUvarint(nil, uint64(len(compact(s)))), compact(s)...)
+	}
+	if bytes.Contains(frame, tagged(s)) {
+		return bytes.Replace(frame, tagged(s), tagged(s+"x"), 1)
+	}
+	return bytes.Replace(frame, compact(s), compact(s+"x"), 1)
+}
+
 // Only flexible versions can encode a longer string.
 func TestEveryStringOfARequestIsLimited(t *testing.T) {
 	longest := strings.Repeat("x", StringBytesMax)
@@ -318,8 +331,7 @@ func TestEveryStringOfARequestIsLimited(t *testing.T) {
 					field.SetString(longest)
 					if frame := request(req); len(frame) > len(longest) { // otherwise this version lacks the field
 						_, _, atLimit := Parse(frame, all)
-						field.SetString(longest + "x")
-						if _, _, above := Parse(request(req), all); atLimit != nil || !errors.Is(above, errLongString) {
+						if _, _, above := Parse(lengthened(frame, longest), all); atLimit != nil || !errors.Is(above, errLongString) {
 							t.Fatalf("%s v%d: got error %v at the limit and %v above it, want only the latter to be too long", shape.name, version, atLimit, above)
 						}
 						checked++
@@ -333,8 +345,8 @@ func TestEveryStringOfARequestIsLimited(t *testing.T) {
 		t.Errorf("checked %d strings, want at least 1000", checked)
 	}
 	plain := produce(9, []byte{1})
-	plain.Topics[0].Topic = longest + "x"
-	if _, _, err := Parse(request(plain), all); !errors.Is(err, errLongString) {
+	plain.Topics[0].Topic = longest
+	if _, _, err := Parse(lengthened(request(plain), longest), all); !errors.Is(err, errLongString) {
 		t.Errorf("a plain produce request with a long topic name: got error %v, want %v", err, errLongString)
 	}
 }

@@ -94,6 +94,7 @@ type arena struct {
 	bytes    []byte
 	slices   []placedSlice
 	released func() // may be nil
+	err      error  // see Response.Err
 }
 
 // placedSlice is a Slice with its position in a response: it is sent after arena.bytes[:at].
@@ -110,7 +111,7 @@ const arenaBytesMax = 1 << 20
 // newArena returns an arena with a placeholder for the frame's size.
 func newArena() *arena {
 	a := arenas.Get().(*arena)
-	a.bytes = append(a.bytes[:0], 0, 0, 0, 0)
+	a.bytes, a.err = append(a.bytes[:0], 0, 0, 0, 0), nil
 	return a
 }
 
@@ -129,9 +130,22 @@ func EncodeResponse(h Header, resp kmsg.Response) Response {
 	resp.SetVersion(h.Version)
 	a := newArena()
 	a.bytes = appendResponseHeader(a.bytes, h.CorrelationID, h.Key, resp.IsFlexible())
-	a.bytes = resp.AppendTo(a.bytes)
+	if encoded := resp.AppendTo(a.bytes); encoded != nil {
+		a.bytes = encoded
+	} else {
+		a.err = fieldTooLong(h.Key)
+	}
 	return a.finish()
 }
+
+// fieldTooLong returns the error for a message that kmsg did not encode.
+func fieldTooLong(key int16) error {
+	return fmt.Errorf("a field of %s is too long to be encoded", kmsg.NameForKey(key))
+}
+
+// Err returns an error if the response could not be encoded, because a field is too long. Such a
+// response cannot be sent, but must still be released.
+func (r Response) Err() error { return r.err }
 
 // BareResponse returns a frame without a Kafka header, in response to a SASL message that had none.
 func BareResponse(content []byte) Response {
@@ -174,6 +188,9 @@ func (r Response) MemoryLen() int {
 
 // Each calls fn for the response's pieces in order, each either bytes or a slice, until fn fails.
 func (r Response) Each(fn func(bytes []byte, slice Slice) error) error {
+	if r.err != nil {
+		return r.err
+	}
 	at := 0
 	for _, s := range r.slices {
 		if s.at > at {

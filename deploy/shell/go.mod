@@ -1,12 +1,12 @@
 // The shell of the development image, in a module of its own, so that the broker doesn't depend on it.
 module odradek/deploy/shell
 
-go 1.26.0
+go 1.27.0
 
 require (
-	github.com/spf13/pflag v1.0.10
+	github.com/spf13/pflag v1.1.0
 	golang.org/x/term v0.49.0
-	mvdan.cc/sh/v3 v3.14.1
+	mvdan.cc/sh/v3 v3.15.0
 	mvdan.cc/sh/x v0.0.0-20260922090537-aebdf2b86f56
 )
 

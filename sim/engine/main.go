@@ -52,7 +52,7 @@ func write(dir string) error {
 	if err != nil {
 		return err
 	}
-	workspace := fmt.Appendf(nil, "go 1.26.0\n\nuse %s\n\nreplace %s => ./%s\n",
+	workspace := fmt.Appendf(nil, "go 1.27.0\n\nuse %s\n\nreplace %s => ./%s\n",
 		filepath.ToSlash(use), wazeroModule, copyName)
 	return os.WriteFile(filepath.Join(dir, "go.work"), workspace, 0o644)
 }

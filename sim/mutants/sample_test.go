@@ -17,7 +17,7 @@ import (
 // sampleFixture has five mutants. Its test detects both negations, but neither shifted boundary,
 // and does not call Zero.
 var sampleFixture = map[string]string{
-	"go.mod": "module odradek\n\ngo 1.26\n",
+	"go.mod": "module odradek\n\ngo 1.27\n",
 	"log.go": `package log
 
 func Full(size int) bool { return size >= 10 }

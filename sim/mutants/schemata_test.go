@@ -52,7 +52,7 @@ func zooModule(t *testing.T) (root string) {
 	if err := os.Mkdir(filepath.Join(root, "broker"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{"go.mod": "module odradek\n\ngo 1.26\n", "client.go": "package odradek\n", zooFile: zoo} {
+	for name, text := range map[string]string{"go.mod": "module odradek\n\ngo 1.27\n", "client.go": "package odradek\n", zooFile: zoo} {
 		if err := os.WriteFile(filepath.Join(root, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -78,7 +78,7 @@ func TestChangeInAnotherPackageInvalidatesTheCachedResult(t *testing.T) {
 		testutil.Must(t, os.MkdirAll(filepath.Dir(name), 0o755))
 		testutil.Must(t, os.WriteFile(name, []byte(content), 0o644))
 	}
-	write("go.mod", "module shop\ngo 1.26\n")
+	write("go.mod", "module shop\ngo 1.27\n")
 	write("simtest/simtest.go", string(source))
 	write("simtest/shop_test.go", "package simtest\nimport \"testing\"\nfunc TestShop(t *testing.T) { Run(t) }\n")
 	write("billing/main.go", "package main\n")

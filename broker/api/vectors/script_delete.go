@@ -60,7 +60,7 @@ func deleteRecords(p *player) {
 
 func listOffsetsRequest(topic string, partition int32, timestamp int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
+	req.ReplicaID, req.TimeoutMillis = -1, listOffsetsTimeoutMs
 	t := kmsg.NewListOffsetsRequestTopic()
 	t.Topic = topic
 	q := kmsg.NewListOffsetsRequestTopicPartition()

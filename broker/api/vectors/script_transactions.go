@@ -343,7 +343,7 @@ func fetchCommitted(p *player) {
 			p.do("committed: "+name, v, req)
 		}
 		req := kmsg.NewPtrListOffsetsRequest()
-		req.ReplicaID, req.IsolationLevel = -1, 1
+		req.ReplicaID, req.IsolationLevel, req.TimeoutMillis = -1, 1, listOffsetsTimeoutMs
 		q := kmsg.NewListOffsetsRequestTopicPartition()
 		q.Partition, q.Timestamp = 0, -1
 		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "committed-t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{q}}}

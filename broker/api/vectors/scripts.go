@@ -95,6 +95,9 @@ var scripts = []script{
 
 const requestTimeoutMs = 10_000
 
+// listOffsetsTimeoutMs is the timeout of the recorded requests that only look up an offset.
+const listOffsetsTimeoutMs = 30_000
+
 // recordTime is the timestamp of each batch's first record, in milliseconds. Any fixed value works.
 const recordTime = 1_700_000_000_000
 

@@ -20,7 +20,7 @@ type keySet []jwkset.JWK
 func (s keySet) candidates(token *jwt.Token) (found []jwt.VerificationKey) {
 	id, hasID := token.Header[jwkset.HeaderKID]
 	for _, key := range s {
-		if k := key.Marshal(); (!hasID || id == k.KID) && (k.ALG == "" || k.ALG.String() == token.Method.Alg()) {
+		if k := key.MarshalPublic(); (!hasID || id == k.KID) && (k.ALG == "" || k.ALG.String() == token.Method.Alg()) {
 			found = append(found, key.Key())
 		}
 	}
@@ -67,12 +67,12 @@ func parseKey(raw json.RawMessage) (jwkset.JWK, error) {
 	}
 	// Accept the operation "sign" too. A file may hold private keys, which list that operation, and
 	// their public part can verify signatures.
-	signs := len(k.KEYOPS) == 0 || slices.Contains(k.KEYOPS, jwkset.KeyOpsVerify) || slices.Contains(k.KEYOPS, jwkset.KeyOpsSign)
+	signs := len(k.KEYOPS) == 0 || slices.Contains(k.KEYOPS, jwkset.KeyOpVerify) || slices.Contains(k.KEYOPS, jwkset.KeyOpSign)
 	if !signs || k.USE != "" && k.USE != jwkset.UseSig || k.KTY == jwkset.KtyOct || k.CRV == jwkset.CrvX25519 {
 		return jwkset.JWK{}, errors.New("it is not a public key for signatures")
 	}
 	// Certificates and thumbprints are not used for verification, so errors in them must not
 	// invalidate the key.
 	public := jwkset.JWKMarshal{KTY: k.KTY, KID: k.KID, ALG: k.ALG, CRV: k.CRV, X: k.X, Y: k.Y, N: k.N, E: k.E}
-	return jwkset.NewJWKFromMarshal(public, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+	return jwkset.NewJWKFromMarshal(public, jwkset.JWKReadOptions{})
 }

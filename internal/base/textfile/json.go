@@ -85,12 +85,11 @@ func explain(text []byte, err error) error {
 	if !errors.As(err, &syntax) {
 		return err
 	}
-	at := max(int(syntax.Offset)-1, 0) // Offset points after the character.
-	char, _ := utf8.DecodeRune(text[min(at, len(text)-1):])
+	char, size := utf8.DecodeLastRune(text[:syntax.Offset]) // Offset points after the character.
 	if hint, known := syntaxHints[char]; known && strings.HasPrefix(err.Error(), "invalid character") {
 		err = errors.New(hint)
 	}
-	return fmt.Errorf("line %d: %w", lineAt(text, at), err)
+	return fmt.Errorf("line %d: %w", lineAt(text, int(syntax.Offset)-size), err)
 }
 
 // walker traverses a JSON text together with the Go type that it is decoded into.

@@ -191,9 +191,8 @@ type bearerSession struct {
 }
 
 func (s bearerSession) Challenge(challenge []byte) (done bool, response []byte, err error) {
-	done, response, err = s.Session.Challenge(challenge)
-	if err != nil {
+	if len(challenge) > 0 { // the broker's error (RFC 7628, section 3.2.2)
 		s.tokens.discard(s.token)
 	}
-	return done, response, err
+	return s.Session.Challenge(challenge)
 }

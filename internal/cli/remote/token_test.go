@@ -85,8 +85,8 @@ func TestLoginHasExtensionsAndReplacesARejectedToken(t *testing.T) {
 		if want := "n,,\x01auth=Bearer " + login.token + "\x01pool=p-1\x01\x01"; string(message) != want {
 			t.Errorf("the login is %q, want %q", message, want)
 		}
-		if _, _, err := session.Challenge([]byte(login.response)); (err == nil) != (login.response == "") {
-			t.Errorf("the response %q caused the error %v", login.response, err)
+		if done, _, err := session.Challenge([]byte(login.response)); err != nil || done != (login.response == "") {
+			t.Errorf("after the response %q, the login is complete: %t (error %v)", login.response, done, err)
 		}
 	}
 }

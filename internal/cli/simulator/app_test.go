@@ -143,7 +143,7 @@ func TestFailedBuildPrintsTheChaosCommand(t *testing.T) {
 	t.Setenv("GOWORK", "off")
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
-		"go.mod":        "module example.com/shop\n\ngo 1.26\n",
+		"go.mod":        "module example.com/shop\n\ngo 1.27\n",
 		"main.go":       "package main\nimport \"syscall\"\nfunc main() { _ = syscall.Mmap }\n",
 		"services.yaml": "services: {shop: {package: .}}\n",
 	} {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/wire"
 )
 
 // Names identifies resources of a tenant.
@@ -79,8 +81,9 @@ func editsIn(key kmsg.Key, version int16) (edits []edit) {
 	return edits
 }
 
-// edit applies e to a request, after adding the elements on the way to its field.
-func (v values) edit(req kmsg.Request, e edit, t *Tenant) {
+// edit applies e to a request, after adding the elements on the way to its field, and returns the
+// field.
+func (v values) edit(req kmsg.Request, e edit, t *Tenant) reflect.Value {
 	field, parent, name := reflect.ValueOf(req).Elem(), "", ""
 	for _, next := range e.path {
 		if next == "" {
@@ -93,6 +96,7 @@ func (v values) edit(req kmsg.Request, e edit, t *Tenant) {
 		v.element(field, parent, name)
 	}
 	e.apply(field, t)
+	return field
 }
 
 // IsValid reports whether no field of the request is changed.
@@ -125,7 +129,12 @@ func (c Case) Prepare(t *Tenant, send func(kmsg.Request) (kmsg.Response, error))
 	}
 	req := request(steps[len(steps)-1])
 	for _, e := range c.edits {
-		known.edit(req, e, t)
+		// An edit that exceeds the limit is never combined with another.
+		if field := known.edit(req, e, t); field.Kind() == reflect.String && field.Len() > wire.StringBytesMax {
+			value := field.String()
+			field.SetString(value[:wire.StringBytesMax])
+			return overlong{req, value}, nil
+		}
 	}
 	return req, nil
 }

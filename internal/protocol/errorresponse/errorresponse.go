@@ -1,4 +1,5 @@
-// Package errorresponse builds the response that rejects a request of any type.
+// Package errorresponse builds the response that rejects a request of any type, and prepares the
+// errors of any response for sending.
 package errorresponse
 
 import (

@@ -1,4 +1,4 @@
-package api
+package errorresponse
 
 import (
 	"reflect"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/metrics"
 	"odradek/broker/wire"
 )
 
@@ -27,15 +26,15 @@ type errorList struct {
 // errorFieldsByType caches the *errorFields of each response type, keyed by reflect.Type.
 var errorFieldsByType sync.Map
 
-// finishErrors counts the errors in a response, unless requests is nil. It also shortens messages
-// that are too long for the protocol, because they quote the request.
-func finishErrors(requests *metrics.Requests, resp kmsg.Response) {
+// Finish shortens the error messages that are too long to be encoded, because they quote the request.
+// It passes each error code to count, unless count is nil.
+func Finish(resp kmsg.Response, count func(key, code int16)) {
 	value := reflect.ValueOf(resp).Elem()
 	fields, known := errorFieldsByType.Load(value.Type())
 	if !known {
 		fields, _ = errorFieldsByType.LoadOrStore(value.Type(), errorFieldsOf(value.Type()))
 	}
-	fields.(*errorFields).finish(value, requests, resp.Key())
+	fields.(*errorFields).finish(value, resp.Key(), count)
 }
 
 func errorFieldsOf(message reflect.Type) *errorFields {
@@ -58,9 +57,9 @@ func errorFieldsOf(message reflect.Type) *errorFields {
 	return fields
 }
 
-func (f *errorFields) finish(message reflect.Value, requests *metrics.Requests, key int16) {
-	if f.code >= 0 {
-		requests.Failed(key, int16(message.Field(f.code).Int()))
+func (f *errorFields) finish(message reflect.Value, key int16, count func(key, code int16)) {
+	if f.code >= 0 && count != nil {
+		count(key, int16(message.Field(f.code).Int()))
 	}
 	if f.message >= 0 {
 		if text := reflect.Indirect(message.Field(f.message)); text.IsValid() && text.Len() > wire.StringBytesMax {
@@ -71,7 +70,7 @@ func (f *errorFields) finish(message reflect.Value, requests *metrics.Requests, 
 	for _, list := range f.lists {
 		items := message.Field(list.field)
 		for i := range items.Len() {
-			list.within.finish(items.Index(i), requests, key)
+			list.within.finish(items.Index(i), key, count)
 		}
 	}
 }

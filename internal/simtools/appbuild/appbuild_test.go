@@ -20,7 +20,7 @@ func module(t *testing.T, files map[string]string) string {
 	}
 	t.Setenv("GOWORK", "off")
 	dir := t.TempDir()
-	files["go.mod"] = "module example.com/shop\n\ngo 1.26\n"
+	files["go.mod"] = "module example.com/shop\n\ngo 1.27\n"
 	for name, text := range files {
 		testutil.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
@@ -96,7 +96,7 @@ func TestErrorNamesAllBlockingModulesAndHelpfulUpgrades(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
-	goMod := "module example.com/shop\ngo 1.26\nrequire (\nexample.com/ported v1.0.0\nexample.com/native v1.0.0\nexample.com/final v1.0.0\n)\n"
+	goMod := "module example.com/shop\ngo 1.27\nrequire (\nexample.com/ported v1.0.0\nexample.com/native v1.0.0\nexample.com/final v1.0.0\n)\n"
 	testutil.Must(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte(goMod), 0o644))
 	err = Build(t.Context(), dir, filepath.Join(t.TempDir(), "app.wasm"))
 	if !errors.Is(err, ErrPlatform) || strings.Contains(err.Error(), "//go:build") {

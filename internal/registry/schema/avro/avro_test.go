@@ -61,7 +61,7 @@ func TestReferencedTypesAreResolved(t *testing.T) {
 func TestInvalidSchemasAreRejected(t *testing.T) {
 	record := func(fields string) string { return `{"type":"record","name":"R","fields":[` + fields + `]}` }
 	for text, want := range map[string]string{
-		``: "EOF", `{`: "EOF", `{}`: "No type", `"nope"`: "Undefined name", `1`: "not yet supported", `{"type":"record"}`: "No name", `{"type":"record","name":"R"}`: "no fields",
+		``: "EOF", `{`: "unexpected end", `{}`: "No type", `"nope"`: "Undefined name", `1`: "not yet supported", `{"type":"record"}`: "No name", `{"type":"record","name":"R"}`: "no fields",
 		record(`{"name":"a"}`): "No field type", record(`{"name":"1a","type":"int"}`): "Illegal initial character", record(`{"name":"a","type":"int"},{"name":"a","type":"int"}`): "Duplicate field",
 		record(`{"name":"a","type":"int","default":"x"}`): "Invalid default for field a", record(`{"name":"a","type":"int","default":2147483648}`): "Invalid default",
 		`["int","int"]`: "Duplicate in union", `["null",["int"]]`: "Nested union", `{"type":"enum","name":"E","symbols":["A","A"]}`: "Duplicate enum symbol",

@@ -18,14 +18,14 @@ import (
 	"odradek/internal/base/testutil"
 )
 
-// javaLogin was signed by Amazon's library aws-msk-iam-auth 2.4.0, with the credentials of the test. Its
-// clock was set to the start of a synctest bubble, and its validity from 900 to franz-go's 300 seconds.
-const javaLogin = `{"x-amz-date":"20000101T000000Z",
+// amazonLogin has the fields of Amazon's library aws-msk-iam-auth 2.4.0, and the signature that botocore
+// 1.45.15 computes for them, with the credentials of the test and at the start of a synctest bubble.
+const amazonLogin = `{"x-amz-date":"20000101T000000Z",
 "x-amz-signedheaders":"host",
-"x-amz-signature":"6b0245824494d5db98539f4d847247c51c2a11812e17ad5df8c038d44e6914af",
+"x-amz-signature":"744c683f3e5e2b3116468c6ad6f12beaf712c4a114cb5c782451aa6d85ef29cf",
 "host":"b-1.demo.a1b2c3.c2.kafka.eu-central-1.amazonaws.com",
 "action":"kafka-cluster:Connect",
-"x-amz-expires":"300",
+"x-amz-expires":"900",
 "x-amz-security-token":"token/with+odd= ~*chars",
 "version":"2020_10_22",
 "x-amz-algorithm":"AWS4-HMAC-SHA256",
@@ -48,7 +48,7 @@ func TestMSKLoginEqualsThatOfAmazonsLibrary(t *testing.T) {
 		m, err := MSKMechanism(config.IAM{Profile: "msk"})
 		testutil.Must(t, err)
 		var want map[string]string
-		testutil.Must(t, json.Unmarshal([]byte(javaLogin), &want))
+		testutil.Must(t, json.Unmarshal([]byte(amazonLogin), &want))
 		if got := logIn(t, m); !maps.Equal(got, want) {
 			t.Errorf("got the login %v, want %v", got, want)
 		}

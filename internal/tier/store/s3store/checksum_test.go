@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,19 +34,21 @@ func withTrailer(trailer, next http.Handler) http.HandlerFunc {
 	}
 }
 
-// verifying adds support for trailing checksums to a service.
+// verifying makes a service that verifies trailing checksums also confirm them, as Amazon S3 does.
 func verifying(next http.Handler) http.Handler {
 	return withTrailer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		framed, _ := io.ReadAll(r.Body)
 		content, _ := io.ReadAll(httputil.NewChunkedReader(bytes.NewReader(framed)))
-		sum := minio.ChecksumCRC32C.EncodeToString(content)
-		if !bytes.Contains(framed, []byte("x-amz-checksum-crc32c:"+sum)) {
-			respondError(400, "BadDigest")(w, r)
-			return
-		}
-		w.Header().Set("X-Amz-Checksum-Crc32c", sum)
-		r.Body = io.NopCloser(bytes.NewReader(content))
-		r.Header.Set("Content-Length", strconv.Itoa(len(content)))
+		w.Header().Set("X-Amz-Checksum-Crc32c", minio.ChecksumCRC32C.EncodeToString(content))
+		r.Body = io.NopCloser(bytes.NewReader(framed))
+		next.ServeHTTP(w, r)
+	}), next)
+}
+
+// storingFraming makes a service treat the framing of a trailing checksum as content.
+func storingFraming(next http.Handler) http.Handler {
+	return withTrailer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del("X-Amz-Content-Sha256")
 		next.ServeHTTP(w, r)
 	}), next)
 }
@@ -80,9 +81,10 @@ func TestDefaultDetectsCorruptionInTransit(t *testing.T) {
 		service http.Handler
 		want    string
 	}{
-		"verifies checksums":   {verifying(s3test.Handler(t)), "BadDigest"},
-		"stores their framing": {s3test.Handler(t), "corrupted in transit"},
-		"rejects them":         {withTrailer(respondError(501, "NotImplemented"), s3test.Handler(t)), "corrupted in transit"},
+		"verifies checksums":    {verifying(s3test.Handler(t)), "BadDigest"},
+		"stores their framing":  {storingFraming(s3test.Handler(t)), "corrupted in transit"},
+		"does not confirm them": {s3test.Handler(t), "corrupted in transit"},
+		"rejects them":          {withTrailer(respondError(501, "NotImplemented"), s3test.Handler(t)), "corrupted in transit"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			service := serve(t, corrupting(c.service))

@@ -286,9 +286,8 @@ func TestUploadEndsWithItsChecksum(t *testing.T) {
 	testutil.Must(t, store.PutBytes(t.Context(), newStore(t, "", settings), "key", content))
 }
 
-// gofakes3 is such a service.
 func TestServiceThatStoresTheChecksumFramingIsDetected(t *testing.T) {
-	settings := withKeys(serve(t, s3test.Handler(t)).URL)
+	settings := withKeys(serve(t, storingFraming(s3test.Handler(t))).URL)
 	settings.Checksum = "crc32c"
 	s := newStore(t, "", settings)
 	expectError(t, "Put", store.PutBytes(t.Context(), s, "key", []byte("content")), config.S3ChecksumKey+"=auto")

@@ -12,7 +12,7 @@ import (
 
 // fixture is a module with a site of each kind, and with code that must not be mutated.
 var fixture = map[string]string{
-	"go.mod":                 "module odradek\n\ngo 1.26\n",
+	"go.mod":                 "module odradek\n\ngo 1.27\n",
 	"buggify/buggify.go":     "package buggify\n\nfunc Fires() bool { return false }\n",
 	"invariant/invariant.go": "package invariant\n\nfunc Violated() error { return nil }\n",
 	"log/part/part.go":       "package part\n\nconst Size = 2\n",
