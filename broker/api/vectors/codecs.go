@@ -4,21 +4,26 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 
+	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// codecs holds the compression codecs by name. xerial is snappy in the Java clients' framing.
+// codecs holds the compression codecs other than lz4 by name. xerial is snappy in the Java clients' framing.
 var codecs = map[string]kgo.CompressionCodec{
 	"gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "xerial": kgo.SnappyCompression(),
-	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	"zstd": kgo.ZstdCompression(),
 }
 
 // compressed compresses a batch's records, and also returns the codec's attribute bits.
 func compressed(codec string, records []byte) ([]byte, int16) {
 	if codec == "" {
 		return records, 0
+	}
+	if codec == "lz4" {
+		return lz4Frame(records), int16(kgo.CodecLz4)
 	}
 	compressor, err := kgo.DefaultCompressor(codecs[codec])
 	if err != nil {
@@ -55,6 +60,18 @@ func maskBatches(v any) any {
 		rest = rest[int(binary.BigEndian.Uint32(rest[atLength:]))+atLeaderEpoch:]
 	}
 	return base64.StdEncoding.EncodeToString(all)
+}
+
+// lz4Frame compresses records with the block size of the recorded requests, which is not franz-go's.
+func lz4Frame(records []byte) []byte {
+	var frame bytes.Buffer
+	w := lz4.NewWriter(&frame)
+	optionErr := w.Apply(lz4.BlockSizeOption(lz4.Block4Mb))
+	_, writeErr := w.Write(records)
+	if err := errors.Join(optionErr, writeErr, w.Close()); err != nil {
+		panic(err)
+	}
+	return frame.Bytes()
 }
 
 // decompressed converts base64-encoded record batches to a form that can be compared regardless of

@@ -189,7 +189,7 @@ type batch struct {
 	valueBytes   int
 	corruptCRC   bool
 	keyless      bool
-	codec        string // a key of codecs; empty for no compression
+	codec        string // lz4 or a key of codecs; empty for no compression
 	later        int64  // milliseconds after recordTime
 	damaged      bool   // truncate the compressed data
 	extraRecords int    // records beyond the header's count; negative for fewer
