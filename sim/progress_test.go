@@ -138,6 +138,10 @@ func TestBrokerThatNeverStops(t *testing.T) {
 	o.at(4, func() {
 		o.target.Stop(chaos.Act{Nodes: []int{3}})
 		o.brokers[2].Pause(time.Hour)
+		// No request may reach it, because only a node's first violation has its stacks.
+		for _, other := range []string{"node-1", "node-2", "producer-1", "consumer-1"} {
+			o.cut("node-3", other)
+		}
 	})
 	result := o.demand("stop-hangs", "isr-not-full")
 	for _, v := range result.Violations {
