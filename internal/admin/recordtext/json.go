@@ -111,6 +111,9 @@ func AppendDecodedJSON(text []byte, r *kgo.Record, messages Messages) ([]byte, e
 // FromJSON parses a record from a JSON object. All fields are optional, and the topic and offset
 // are ignored.
 func FromJSON(line []byte) (*kgo.Record, Messages, error) {
+	if !utf8.Valid(line) { // the decoder would replace the bytes
+		return nil, Messages{}, errors.New(`the text is not UTF-8: convert the file, or write binary data as {"base64": "…"}`)
+	}
 	var o jsonRecord
 	if err := decodeStrict(line, &o); err != nil {
 		return nil, Messages{}, err
