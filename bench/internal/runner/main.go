@@ -68,6 +68,8 @@ var suites = map[string]suite{
 }
 
 func main() {
+	// Otherwise a write to a closed output would end the runner, and leave its brokers running.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err := dispatch(ctx, os.Args[1:])
 	stop()

@@ -33,8 +33,9 @@ var (
 	textVariables     = strings.Fields("PROGRAM PEER BASELINE CLUSTERS KEEP PUBLISH ROWS SIDES AGAIN REF BROKERS ONLY")
 	durationVariables = strings.Fields("TIMEOUT FOR")
 	decimalVariables  = strings.Fields("SCALE WARMUP WARMUP_MAX GIB READ_GIB PRODUCE_GIB")
-	// localPaths are left out of the command that a report states.
-	localPaths = strings.Fields("PROGRAM PEER BASELINE KEEP PUBLISH")
+	// localPaths are left out of the command that a report states. BASELINE adds a side, so only its
+	// value is left out.
+	localPaths = strings.Fields("PROGRAM PEER KEEP PUBLISH")
 	// selectors choose what is measured and where it is saved, but do not change a round's figures.
 	selectors = strings.Fields("PROGRAM PEER BASELINE CLUSTERS PORT KEEP PUBLISH ROWS SIDES AGAIN ROUNDS TRIES TIMEOUT REF BROKERS ONLY RUNS")
 )
@@ -155,6 +156,9 @@ func (o *options) selectRows() error {
 			return fmt.Errorf("make %s has no row %q, only: %s", o.name, name, strings.Join(rowNames, " "))
 		}
 		for _, r := range matches {
+			if o.scale != 1 {
+				r.method = strings.TrimSpace(fmt.Sprintf("%s This was a trial with sizes, rates and durations multiplied by %.3g.", r.method, o.scale))
+			}
 			// With CLUSTERS, no local side runs: a ratio between different machines would mislead.
 			r.sides = slices.DeleteFunc(r.sides, func(side string) bool {
 				return o.values["SIDES"] != "" && !slices.Contains(o.words("SIDES"), side) || len(o.remote) > 0 && o.remote[side] == nil
@@ -178,7 +182,9 @@ func (o *options) selectRows() error {
 func (o *options) assignments(include func(variable string) bool) (text string) {
 	for _, variable := range slices.Sorted(maps.Keys(o.values)) {
 		if value := o.values[variable]; value != "" && include(variable) {
-			if strings.Contains(value, " ") {
+			if variable == "BASELINE" {
+				value = "PATH"
+			} else if strings.Contains(value, " ") {
 				value = strconv.Quote(value)
 			}
 			text += " " + variable + "=" + value

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -122,6 +123,38 @@ func TestDisturbedRoundWithOneTryIsOnlyMarked(t *testing.T) {
 	}}, "ROUNDS=1", "SIDES=odradek")
 	if err != nil || count != 1 || got.Results[0].Disturbed != "noise" {
 		t.Errorf("got %+v and the error %v after %d tries, want a disturbed result after one", got.Results, err, count)
+	}
+}
+
+func TestReportStatesHowItsRunDiffersFromTheDefault(t *testing.T) {
+	for scale, want := range map[string]string{"1": "Ten seconds.", "0.2": "Ten seconds. This was a trial with sizes, rates and durations multiplied by 0.2."} {
+		f := fakeSession{t, t.TempDir()}
+		got, err := f.runRow(t.Context(), row{method: "Ten seconds.", measure: func(*run) {}}, "SCALE="+scale)
+		if err != nil || got.Method != want {
+			t.Errorf("SCALE=%s: got the method %q and the error %v, want %q", scale, got.Method, err, want)
+		}
+		page, err := os.ReadFile(filepath.Join(f.dir, "fake.md"))
+		testutil.Must(t, err)
+		if command := "`make fake BASELINE=PATH ROUNDS=2 SCALE=" + scale + "`"; !strings.Contains(string(page), command) {
+			t.Errorf("the report lacks the command %s:\n%s", command, page)
+		}
+	}
+}
+
+// Ctrl-C also stops the reader in `make bench-peer | tee log`. The runner must live to stop its brokers.
+func TestClosedOutputDoesNotKillTheRunner(t *testing.T) {
+	const child = "ODRADEK_TEST_RUNNER_MAIN"
+	if os.Getenv(child) != "" {
+		main() // It rejects the arguments of the test.
+	}
+	reader, writer, err := os.Pipe()
+	testutil.Must(t, err)
+	defer writer.Close()
+	testutil.Must(t, reader.Close())
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env, cmd.Stderr = append(os.Environ(), child+"=1"), writer
+	if err := cmd.Run(); cmd.ProcessState.ExitCode() != 1 {
+		t.Errorf("got %v, want the exit status 1", err)
 	}
 }
 
