@@ -293,6 +293,44 @@ func TestRestoredPartitionMayGetItsLogStartAsOffset(t *testing.T) {
 	}
 }
 
+// The brokers report that another topic has the name before any Metadata response shows it.
+func TestCommitByNameMayReachTheTopicThatTookTheName(t *testing.T) {
+	successor := topicID{8}
+	for _, test := range []struct {
+		steps string
+		kinds []string
+	}{
+		{"rename request response", nil},
+		{"rename request", nil},
+		{"request rename response", nil},
+		{"request response rename", []string{"committed-went-back"}},
+	} {
+		t.Run(test.steps, func(t *testing.T) {
+			c := newCluster(t)
+			req, resp := committing(40), committed(0)
+			req.Version, req.Topics[0].TopicID, resp.Topics[0].TopicID = 10, successor, successor
+			c.exchange(1, 0.1, req, resp)
+			c.metadata(1, 1, 0, 0)
+			for i, step := range strings.Fields(test.steps) {
+				switch at := float64(2 + i); step {
+				case "rename":
+					c.View.Take("node-1", clock.Time(at*1e9), []byte(`{"event":"partition","topic":"t","topic_id":"`+uuid.UUID(successor).String()+`","leader":1,"replicas":[1,2],"isr":[1,2]}`))
+				case "request":
+					c.ask(1, at, committing(10))
+				case "response":
+					resp := committed(0)
+					resp.Version = 9
+					c.answer(1, at, resp)
+				}
+			}
+			c.cut = true // A request may remain without a response.
+			c.metadataOf(successor, 2, 5, 0, 0)
+			c.committedIs(1, 7, 10)
+			c.expect(test.kinds...)
+		})
+	}
+}
+
 func TestCommitResponseMayReorderPartitions(t *testing.T) {
 	c := newCluster(t)
 	c.metadata(1, 1, 0, 0)

@@ -44,10 +44,12 @@ type position struct {
 
 // commit is an offset that a client committed, or deletedOffset.
 type commit struct {
-	// byName is the partition that its topic's name was taken to mean, or zero if the request had an ID.
-	byName partitionID
-	offset int64
-	sent   int64
+	// byName is the position that its topic's name was taken to mean, or zero if the request had an ID.
+	byName position
+	// successor is another topic that it may have reached under that name, or zero.
+	successor topicID
+	offset    int64
+	sent      int64
 	// done is when the commit was known to have taken effect, because it was acknowledged or its
 	// offset was returned. It is 0 until then.
 	done int64
@@ -83,10 +85,21 @@ func (c *commits) begin(e *requests.Exchange, group, topic string, id topicID, i
 	one := &commit{offset: offset, sent: e.Sent}
 	key := position{group, partitionID{resolved, index}}
 	if resolved != id {
-		one.byName = key.partitionID
+		one.byName = key
+		c.followName(one)
 	}
 	c.of[key] = append(c.of[key], one)
 	return one
+}
+
+// followName records a commit by name as a possible commit to the topic that has the name now, if that
+// is another one. The brokers report such a change before any Metadata response shows it.
+func (c *commits) followName(one *commit) {
+	reported, err := uuid.Parse(c.View.TopicID(c.names[one.byName.topic]))
+	if at, current := one.byName, topicID(reported); err == nil && current != at.topic && current != one.successor {
+		at.topic, one.successor = current, current
+		c.of[at] = append(c.of[at], &commit{offset: one.offset, sent: one.sent})
+	}
 }
 
 // requestedCommits holds the commits of one request. A response may list the partitions in another order.
@@ -136,7 +149,7 @@ func (c *commits) onTxnCommitPartitions(e *requests.Exchange, resp *kmsg.TxnOffs
 	kept := e.Kept.(keptInTransaction)
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if one := kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 && !c.mayHaveMissed(e, one) {
+			if one := kept.all[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 && c.confirm(e, one) {
 				c.open[kept.TransactionalID] = append(c.open[kept.TransactionalID], one)
 			}
 		}
@@ -157,16 +170,21 @@ func (c *commits) committed(e *requests.Exchange, resp *kmsg.OffsetCommitRespons
 	kept := e.Kept.(keptCommit).all
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if one := kept[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 && !c.mayHaveMissed(e, one) {
+			if one := kept[requestedPartition{t.Topic, t.TopicID, p.Partition}]; one != nil && p.ErrorCode == 0 && c.confirm(e, one) {
 				one.done = e.Answered
 			}
 		}
 	}
 }
 
-// mayHaveMissed reports whether a commit may have gone to a newer topic with the same name.
-func (c *commits) mayHaveMissed(e *requests.Exchange, one *commit) bool {
-	return one.byName != (partitionID{}) && c.mayLack(e, one.byName)
+// confirm handles the acknowledgement of a commit. It reports whether the commit is known to have
+// reached its topic, and not another one with the same name.
+func (c *commits) confirm(e *requests.Exchange, one *commit) bool {
+	if one.byName == (position{}) {
+		return true
+	}
+	c.followName(one)
+	return !c.mayLack(e, one.byName.partitionID)
 }
 
 func (c *commits) onDeleteRequest(e *requests.Exchange, req *kmsg.OffsetDeleteRequest) {
@@ -193,7 +211,7 @@ func (c *commits) deleted(e *requests.Exchange, resp *kmsg.OffsetDeleteResponse)
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			p := partitionID{c.ids[t.Topic], t.Partitions[j].Partition}
-			if one := kept.all[position{kept.group, p}]; one != nil && resp.ErrorCode == 0 && t.Partitions[j].ErrorCode == 0 && !c.mayLack(e, p) {
+			if one := kept.all[position{kept.group, p}]; one != nil && resp.ErrorCode == 0 && t.Partitions[j].ErrorCode == 0 && c.confirm(e, one) {
 				one.done = e.Answered
 			}
 		}
