@@ -86,6 +86,7 @@ func TestRouteMustDeclareAccess(t *testing.T) {
 
 func TestGateAdmitsOrRejectsRequests(t *testing.T) {
 	const password, browser, foreign = "Authorization: Basic YW5uOnNlc2FtZQ==", "Accept-Language: ", "Host: rebound.example:8081"
+	const alias = "Host: schema-registry:8081"
 	for _, test := range []struct {
 		name, request string
 		headers       []string
@@ -114,6 +115,9 @@ func TestGateAdmitsOrRejectsRequests(t *testing.T) {
 		{"login at a foreign name", "GET /login", []string{foreign, browser}, 200, ""},
 		{"program at a foreign name", "GET /client/x", []string{foreign}, 200, "ANONYMOUS"},
 		{"fetch of Node.js", "POST /client/x", []string{foreign, "Accept-Language: *", "User-Agent: node", "Sec-Fetch-Mode: cors"}, 200, "ANONYMOUS"},
+		{"fetch of Node.js 26 at an alias", "GET /client/x", []string{alias, "Accept-Language: *", "User-Agent: node"}, 200, "ANONYMOUS"},
+		{"browser at an alias", "GET /client/x", []string{alias, "Accept-Language: *", "User-Agent: Mozilla/5.0"}, 403, "http.allowed.hosts"},
+		{"script behind a proxy that uses an alias", "GET /client/x", []string{alias, "X-Forwarded-Host: rebound.example", "Accept-Language: *", "User-Agent: node"}, 403, "http.allowed.hosts"},
 		{"script that imitates Node.js", "GET /client/x", []string{foreign, "Accept-Language: *", "User-Agent: node"}, 403, "http.allowed.hosts"},
 		{"the same over HTTPS", "GET /client/x", []string{foreign, "Accept-Language: *", "User-Agent: node", "Sec-Fetch-Mode: cors", "Sec-Fetch-Site: same-origin"}, 403, "http.allowed.hosts"},
 		{"own name", "GET /public", []string{"Host: node.EXAMPLE.:1", browser}, 200, ""},

@@ -21,13 +21,16 @@ var browserHeaders = []string{"Origin", "Referer", "Sec-Fetch-Site"}
 // isFromBrowser also recognizes a GET request whose script has suppressed all that it can. A script
 // can change Accept-Language but can't remove it (Fetch standard, section "Fetching").
 //
-// The fetch of Node.js sends Accept-Language too. It differs in sending Sec-Fetch-Mode without
-// Sec-Fetch-Site: a browser sends both or neither, and lets no script set or remove them.
+// The fetch of Node.js sends Accept-Language too. If it sends Sec-Fetch-Mode, it lacks Sec-Fetch-Site:
+// a browser sends both or neither, and lets no script set or remove them. Over plain HTTP, Node.js 26
+// sends neither, and looks exactly like such a script. It then passes only at a name without a dot,
+// such as the alias of a container, because no site on the internet can own that.
 func isFromBrowser(r *http.Request) bool {
 	if hasAny(r, browserHeaders) || strings.HasPrefix(r.UserAgent(), "Mozilla/") {
 		return true
 	}
-	return hasAny(r, []string{"Accept-Language"}) && r.Header.Get("Sec-Fetch-Mode") == ""
+	mayBeScript := hasAny(r, []string{"Accept-Language"}) && r.Header.Get("Sec-Fetch-Mode") == ""
+	return mayBeScript && strings.Contains(r.Host+firstValue(r, "X-Forwarded-Host"), ".")
 }
 
 // foreignName returns a host name in the request that is not one of the node's, or "".
