@@ -3,6 +3,7 @@ package results
 import (
 	"fmt"
 	"math"
+	"slices"
 )
 
 // The row that the chart shows, and its figures. Their size is the offered rate.
@@ -11,6 +12,29 @@ const CurveRow, P50, P99, Achieved = "latency-by-rate", "p50", "p99", "achieved 
 // The chart's plot area, in pixels.
 const chartLeft, chartRight, chartTop, chartBottom = 60.0, 730.0, 60.0, 330.0
 
+// sustainedShare is the share of the offered rate that a round must achieve.
+const sustainedShare = 0.98
+
+// medianAt returns the median of a figure at an offered rate. A round that never tried the rate,
+// because it missed a lower one, counts with the worst value. Otherwise only the fast rounds would
+// count at high rates.
+func (row *Row) medianAt(side, name string, rate float64) float64 {
+	values, worst := row.Summary(side, name, rate).Sample, math.Inf(1)
+	if name == Achieved {
+		worst = 0
+	}
+	for _, result := range row.Of(side) {
+		tried := slices.ContainsFunc(result.Figures, func(f Figure) bool { return f.Size == rate })
+		missedLower := slices.ContainsFunc(result.Figures, func(f Figure) bool {
+			return f.Name == Achieved && f.Size < rate && f.Value < sustainedShare*f.Size
+		})
+		if !tried && missedLower {
+			values = append(values, worst)
+		}
+	}
+	return values.Median()
+}
+
 // Chart draws the latency against the offered rate as an SVG file, or returns nil if the report
 // lacks that row. Each side's curves have the rates that most of its rounds tried, up to the first one
 // that it missed. The file has its own background, so that it is legible on a dark page.
@@ -18,12 +42,12 @@ func (r *Report) Chart() (svg []byte) {
 	row := r.Row(CurveRow)
 	rates := map[string][]float64{}
 	rateMax, low, high := 0.0, math.Inf(1), 0.0
-	missed := func(side string, rate float64) bool { return row.Summary(side, Achieved, rate).Median() < 0.98*rate }
+	missed := func(side string, rate float64) bool { return row.medianAt(side, Achieved, rate) < sustainedShare*rate }
 	for _, side := range row.Sides() {
 		for _, f := range row.Figures() {
-			if p99 := row.Summary(side, P99, f.Size); f.Name == P99 && 2*len(p99.Sample) > len(row.Of(side)) {
+			if f.Name == P99 && 2*len(row.Summary(side, P99, f.Size).Sample) > len(row.Of(side)) {
 				rates[side] = append(rates[side], f.Size)
-				rateMax, low, high = max(rateMax, f.Size), min(low, row.Summary(side, P50, f.Size).Median()), max(high, p99.Median())
+				rateMax, low, high = max(rateMax, f.Size), min(low, row.medianAt(side, P50, f.Size)), max(high, row.medianAt(side, P99, f.Size))
 				if missed(side, f.Size) {
 					break
 				}
@@ -66,7 +90,7 @@ func (r *Report) Chart() (svg []byte) {
 		for _, curve := range [][2]string{{P50, "4"}, {P99, "none"}} {
 			var points, dots string
 			for _, rate := range rates[side] {
-				px, py := x(rate), y(row.Summary(side, curve[0], rate).Median())
+				px, py := x(rate), y(row.medianAt(side, curve[0], rate))
 				points += fmt.Sprintf("%.0f,%.0f ", px, py)
 				dots += fmt.Sprintf(`<circle cx="%.0f" cy="%.0f" r="3.5" fill="%s"/>`, px, py, map[bool]string{false: colour, true: "#fff"}[missed(side, rate)])
 			}

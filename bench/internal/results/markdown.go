@@ -149,7 +149,13 @@ func (r *Report) table(row *Row) string {
 	}
 	for _, side := range sides {
 		of := func(side string, f Figure) Summary { return row.Summary(side, f.Name, f.Size) }
-		column(title(side), func(f Figure) string { return of(side, f).String() })
+		column(title(side), func(f Figure) string {
+			s, rounds := of(side, f), len(row.Of(side))
+			if s.Sample == nil || len(s.Sample) >= rounds {
+				return s.String()
+			}
+			return fmt.Sprintf("%v, in %d of %d rounds", s, len(s.Sample), rounds)
+		})
 		if r.Growth {
 			column("growth", func(f Figure) string {
 				return ratio(of(side, f), of(side, figures[slices.IndexFunc(figures, func(g Figure) bool { return g.Name == f.Name })]))

@@ -12,14 +12,14 @@ const chartReport = "bench-traffic"
 
 // headlines are the lines of the README's table. The text in brackets links to the row.
 var headlines = []struct{ text, report, row, figure string }{
-	{"[Highest throughput] of keyed 1 KB records, with three replicas and a consumer group", "bench-traffic", "keyed-throughput", "throughput"},
-	{"[p99 latency] from producer to consumer, with 50 producers", "bench-traffic", "50-producers", P99},
-	{"[Memory] of all three nodes with 50 producers; Kafka has 1 GiB heaps", "bench-traffic", "50-producers", "memory"},
+	{"[Throughput] of an unthrottled producer of keyed 1 KB records, with three replicas and a consumer group", "bench-traffic", "keyed-throughput", "throughput"},
+	{"[p99 latency] from producer to consumer, with 50 producers that send 300 records/s in all", "bench-traffic", "50-producers", P99},
+	{"[Memory] of all three nodes under that load; Kafka has 1 GiB heaps", "bench-traffic", "50-producers", "memory"},
 	{"[Longest gap in a partition's writes] after its leader's process is killed", "bench-traffic", "leader-kill", "gap in writes"},
 	{"[Longest gap in a partition's writes] after a machine vanishes", "lasting-faults", "vanished-node", "gap in writes"},
 	{"[Longest gap in a partition's reads] after a machine vanishes", "lasting-faults", "vanished-node", "gap in reads"},
 	{"[Longest gap in a partition's writes] after the active controller's machine vanishes", "lasting-faults", "vanished-controller", "gap in writes"},
-	{"[Restart after `kill -9`] with 2 GB in 1,000 partitions, on a volume whose reads are limited to 125 MB/s", "bench-volume", "2GB-1000", "start after kill -9"},
+	{"[Restart after `kill -9`] with 2 GB in 1,000 partitions, on a volume whose reads, but not writes, are limited to 125 MB/s", "bench-volume", "2GB-1000", "start after kill -9"},
 	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions, on the same volume", "bench-volume", "20GB-1000", "start after kill -9"},
 	{"[Reading uncached records] with 2 GB in 1,000 partitions, on the same volume", "bench-volume", "2GB-1000", "a consumer reads cold data"},
 }

@@ -201,6 +201,27 @@ func TestChartOmitsRatesThatFewRoundsTried(t *testing.T) {
 	}
 }
 
+// The third round misses 2,000 records/s, and so never tries 4,000.
+func TestRoundThatEndedEarlyIsNotIgnoredAtHigherRates(t *testing.T) {
+	r := &Report{}
+	for i, rates := range [][]float64{{2000, 4000}, {2000, 4000}, {2000}} {
+		result := Result{Side: Odradek, Round: i + 1}
+		for _, rate := range rates {
+			result.Figures = append(result.Figures, Figure{Name: P50, Size: rate, Value: 2}, Figure{Name: P99, Size: rate, Value: 20},
+				Figure{Name: Achieved, Size: rate, Value: min(rate, []float64{4000, 3900, 1200}[i])})
+		}
+		r.Add(CurveRow, "", result)
+	}
+	if chart := string(r.Chart()); strings.Count(chart, `r="3.5" fill="#fff"`) != 2 {
+		t.Errorf("got the chart %s, want a missed rate at the end of both curves", chart)
+	}
+	for _, want := range []string{"| p99 | 2,000 | 20 |", "| p99 | 4,000 | 20, in 2 of 3 rounds |"} {
+		if page := r.Markdown("r.json"); !strings.Contains(page, want) {
+			t.Errorf("the page lacks the line %q:\n%s", want, page)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(`{"runs": {"a": {}}, "rows": [null, {"name": "r", "results": [{"side": "kafka", "run": "a", "figures": [{"name": "p99", "value": 1e300}]}]}]}`)
 	f.Fuzz(func(_ *testing.T, text string) {
