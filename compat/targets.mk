@@ -15,7 +15,7 @@ compat-mirror: build ## move topics, settings, ACLs and schemas from Kafka to od
 migration-test: bin/odradek ## follow docs/coming-from-kafka.md from a secured Kafka with ZooKeeper to odradek and back: KAFKA=3.9.1 PORT=19800
 	@$(foreach v,KAFKA PORT,$(if $($(v)),$(v)="$($(v))")) compat/coming-from-kafka
 
-keycloak-test: bin/odradek ## follow docs/keycloak.md with a real Keycloak, and change its groups and keys: KEYCLOAK=26.4.7 PORT=19840
+keycloak-test: bin/odradek ## follow docs/keycloak.md with a real Keycloak, and change its groups and keys: KEYCLOAK=26.7.3 PORT=19840
 	@$(foreach v,KEYCLOAK PORT,$(if $($(v)),$(v)="$($(v))")) compat/keycloak
 
 compat-tiering: bin/odradek ## compare what clients see of tiered storage on odradek and on Kafka: PEER=directory of Kafka's scripts RUN=pattern RECORD=1
