@@ -16,9 +16,17 @@ import (
 
 // finish uses every name once more, and makes the final reads.
 func (a *activity) finish(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	var keepers sync.WaitGroup
+	defer keepers.Wait()
+	defer stop()
 	var topics []chaos.Topic
 	for _, planned := range a.plan.Topics {
-		topic, err := a.topics[planned.Name].awaitSettled(ctx)
+		shared := a.topics[planned.Name]
+		if shared.restored {
+			keepers.Go(func() { shared.keepRestored(ctx) })
+		}
+		topic, err := shared.awaitSettled(ctx)
 		if err != nil {
 			return err
 		}

@@ -170,17 +170,26 @@ func describeTopic(ctx context.Context, node *kgo.Broker, name string) (kmsg.Met
 	return resp.Topics[0], nil
 }
 
-// awaitSettled waits until the last incarnation is settled, and returns it with its current partitions.
-func (t *sharedTopic) awaitSettled(ctx context.Context) (chaos.Topic, error) {
-	r := t.renewer
+// keepRestored restores the topic whenever a node lacks it, until ctx is done. A delayed attempt of
+// the step's deletion may delete it once more at any time.
+func (t *sharedTopic) keepRestored(ctx context.Context) {
 	for {
-		if t.restored { // A delayed request may have deleted it once more.
-			if err := r.restore(ctx, t.name); err != nil {
-				return chaos.Topic{}, err
+		for _, node := range t.renewer.client.SeedBrokers() {
+			if topic, err := describeTopic(ctx, node, t.name); err == nil && topic.TopicID != t.renewer.id {
+				_ = t.renewer.restore(ctx, t.name) // It fails only if ctx is done.
 			}
 		}
+		if !pause.For(ctx, retryBackoffMax) {
+			return
+		}
+	}
+}
+
+// awaitSettled waits until the last incarnation is settled, and returns it with its current partitions.
+func (t *sharedTopic) awaitSettled(ctx context.Context) (chaos.Topic, error) {
+	for {
 		partitions := 0
-		for _, node := range r.client.SeedBrokers() { // A node may not know the latest partitions yet.
+		for _, node := range t.renewer.client.SeedBrokers() { // A node may not know the latest partitions yet.
 			if resp, err := describeTopic(ctx, node, t.name); err == nil {
 				partitions = max(partitions, len(resp.Partitions))
 			}
