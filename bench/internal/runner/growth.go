@@ -10,7 +10,7 @@ import (
 var growthSuite = suite{
 	title: "Growth", growth: true, rows: growthRows,
 	defaults: map[string]string{
-		"SIZES": "1000 10000 18000", "PARTITIONS": "1 10 100 1000", "CLIENTS": "1 10 100", "GIB": "1 4 8", "RECORDS": "1000000",
+		"SIZES": "1000 10000 16000", "PARTITIONS": "1 10 100 1000", "CLIENTS": "1 10 100", "GIB": "1 4 8", "RECORDS": "1000000",
 		"SHRINK": "1", "WARMUP": "5", "WARMUP_MAX": "60", "TIMEOUT": "15m", "PORT": "24480",
 	},
 	method: []string{"How the cost of an operation changes with the size of the cluster. Growth is a figure divided by the one at the smallest size. " +
