@@ -18,6 +18,12 @@ func (c *checker) findFinalEnds() {
 		if at == nil || !at.final {
 			continue
 		}
+		if earlier := l.endLookup; l.end == nil && earlier != nil && earlier.Process == end.Process && end.Start >= earlier.End {
+			// Cleanup has removed all that was left to read. The log may have grown since.
+			passed := *end
+			passed.Invoked, passed.End = earlier.Invoked, earlier.End
+			l.end, l.finalTo = &passed, max(l.finalTo, passed.End)
+		}
 		l.endLookup = end
 		// An empty partition is at its end before anything is read.
 		if max(at.position, end.Start) >= end.End && (l.end == nil || end.Invoked >= l.end.Invoked) {

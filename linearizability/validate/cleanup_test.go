@@ -52,6 +52,15 @@ func skipAfterUnseenRecord(s *historytest.Script) {
 	s.Poll("slow", 2, "c")
 }
 
+// growUnderFinalRead lets the log grow from one record to two after a final reader, which reads nothing,
+// has looked up its end. The log then has the given start offset.
+func growUnderFinalRead(s *historytest.Script, start int64) {
+	s.Put("p", "a", 0)
+	s.Bounds("f", 0, 1)
+	s.Assign("f", history.PositionEarliest, true)
+	s.Bounds("f", start, 2)
+}
+
 // compactedWithoutProgress describes a run without a final read.
 var compactedWithoutProgress = history.Promises{Vanishing: []history.Vanishing{{Topic: "t", Compacted: true}}}
 
@@ -61,6 +70,12 @@ const (
 )
 
 var vanishingCases = []testCase{
+	{name: "retention overtakes the final read while the log grows", promises: vanishing(history.Vanishing{Head: true}),
+		play: func(s *historytest.Script) { growUnderFinalRead(s, 1) }, allowed: []string{validate.Retained}},
+	{name: "retention leaves the final read a record", promises: vanishing(history.Vanishing{Head: true}),
+		play: func(s *historytest.Script) { growUnderFinalRead(s, 0) }, want: []verdict.Kind{verdict.Unseen}},
+	{name: "young records vanish under the final read", promises: vanishing(history.Vanishing{Head: true, HeadAfter: late}),
+		play: func(s *historytest.Script) { growUnderFinalRead(s, 1) }, want: []verdict.Kind{verdict.LostWrite}},
 	{name: "deleted on demand", promises: history.Promises{Progress: true}, play: func(s *historytest.Script) {
 		s.Put("p", "a", 0)
 		s.Put("p", "b", 1)
