@@ -15,6 +15,7 @@ var headlines = []struct{ text, report, row, figure string }{
 	{"[Throughput] of an unthrottled producer of keyed 1 KB records, with three replicas and a consumer group", "bench-traffic", "keyed-throughput", "throughput"},
 	{"[p99 latency] from producer to consumer, with 50 producers that send 300 records/s in all", "bench-traffic", "50-producers", P99},
 	{"[Memory] of all three nodes under that load; Kafka has 1 GiB heaps", "bench-traffic", "50-producers", "memory"},
+	{"[p99 latency] at 5,000 keyed records/s, after 200 seconds on the same topic", "bench-traffic", "steady-latency", P99},
 	{"[Longest gap in a partition's writes] after its leader's process is killed", "bench-traffic", "leader-kill", "gap in writes"},
 	{"[Longest gap in a partition's writes] after a machine vanishes", "lasting-faults", "vanished-node", "gap in writes"},
 	{"[Longest gap in a partition's reads] after a machine vanishes", "lasting-faults", "vanished-node", "gap in reads"},
