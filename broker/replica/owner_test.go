@@ -158,6 +158,47 @@ func TestRemovedReplicaWithUnknownTopicIsSetAside(t *testing.T) {
 	}
 }
 
+// The sweep at startup skips a directory whose name a replica has. If that replica is removed before
+// it has replaced another topic's log, its removal must do the sweep's work.
+func TestRemovedReplicaSweepsAnotherTopicsLog(t *testing.T) {
+	for name, test := range map[string]struct {
+		knewTopic bool
+		remove    func(*cluster, metadata.UUID)
+		want      string
+	}{
+		"deleted":       {true, (*cluster).delete, ""},
+		"kept":          {true, (*cluster).deleteAndKeep, ""},
+		"unknown topic": {false, (*cluster).delete, "data/t-0.ID-stray"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testCluster(t, 1, func(c *cluster) {
+				n := c.nodes[1]
+				c.create(topicID, 1)
+				c.produce(1, -1, "a", 5).want(t, nil)
+				n.stop()
+				c.delete(topicID)
+				c.create(randomID, 1)
+				if !test.knewTopic {
+					c.forget(1)
+				}
+				n.disk.SetHook(func(op memenv.Op) error {
+					if op.Kind == memenv.OpRename && op.Name == "data/t-0" {
+						return errors.New("injected")
+					}
+					return nil
+				})
+				n.start()
+				c.settle()
+				n.wantEntries("data/t-0", "data")
+				n.disk.SetHook(nil)
+				test.remove(c, randomID)
+				c.settle()
+				n.wantEntries(test.want, "data")
+			})
+		})
+	}
+}
+
 // If other replicas are in sync, one of them becomes the leader before the unidentified log is
 // recreated.
 func TestLogWithUnknownTopicIsFetchedAgain(t *testing.T) {

@@ -926,4 +926,11 @@ var found = []Bug{
 		Fixed: "replica: don't count a log newer than the process as erased",
 		test:  "broker/replica.TestLogThatIsNewerThanTheProcessDoesNotCountAsErased",
 	},
+	{
+		Name:  "older-topics-log-outlives-replica",
+		Seen:  "a node keeps the log of a deleted topic until it restarts",
+		Cause: "the sweep at startup left the log to a new topic of the same name, which was deleted before the node had opened its log",
+		Fixed: "replica: sweep any log that a removed replica leaves behind",
+		test:  "broker/replica.TestRemovedReplicaSweepsAnotherTopicsLog",
+	},
 }
