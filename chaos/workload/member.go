@@ -197,9 +197,10 @@ func (m *member) close() {
 }
 
 // quit retries LeaveGroup until it succeeds. Otherwise the member's partitions would stay
-// unassigned until its long session expires.
+// unassigned until its long session expires. Each new coordinator restarts that session, so the
+// member keeps trying until its planned end.
 func (m *member) quit() {
-	ctx, cancel := context.WithTimeout(context.Background(), m.plan.Session.D())
+	ctx, cancel := context.WithTimeout(context.Background(), max(m.plan.Session.D(), time.Until(m.until)))
 	defer cancel()
 	leaving := kmsg.NewLeaveGroupRequestMember()
 	leaving.MemberID, _ = m.client.GroupMetadata()

@@ -4,10 +4,15 @@ import (
 	"context"
 	"io"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/brokertest"
 	"odradek/chaos"
+	"odradek/internal/base/testutil"
 	"odradek/linearizability/history"
 )
 
@@ -44,4 +49,32 @@ func TestMemberWithANewIDCommitsOnlyAfterRevoking(t *testing.T) {
 			t.Errorf("revoked=%v: got %d commits and invalid=%v, want one commit only after revoking", gaveUp, seat.commits, m.invalid)
 		}
 	}
+}
+
+// Each new coordinator restarts the member's session, so the member can outlast it in the group.
+func TestQuittingMemberKeepsTryingForLongerThanItsSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := brokertest.Start(t, brokertest.InMemory())
+		testutil.Must(t, cluster.CreateTopic("t", 1))
+		p := &Process{Name: "m", Seeds: cluster.Bootstrap(), Dial: cluster.Dial, History: history.NewRecorder(history.NewLineWriter(io.Discard), "m", func() int64 { return 0 })}
+		const session = 6 * time.Second
+		plan := chaos.Group{Name: "g", Topics: []string{"t"}, Balancer: "range", Session: chaos.Duration(session), Stay: chaos.Duration(30 * time.Second), Quit: true}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		rejected := cluster.Inject(brokertest.Fault{Key: kmsg.LeaveGroup, HangUp: true})
+		finished := make(chan error)
+		go func() { finished <- Member(ctx, p, plan.Member(2), 1) }()
+		for rejected.Hits() == 0 && ctx.Err() == nil {
+			time.Sleep(time.Second)
+		}
+		time.Sleep(2 * session)
+		accepted := cluster.Inject(brokertest.Fault{Key: kmsg.LeaveGroup})
+		rejected.Remove()
+		time.Sleep(session)
+		cancel()
+		testutil.Must(t, <-finished)
+		if accepted.Hits() == 0 {
+			t.Errorf("the member gave up after %d rejected requests", rejected.Hits())
+		}
+	})
 }
