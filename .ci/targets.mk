@@ -24,14 +24,14 @@ test-long: build ## run the tests that make test skips or shortens, such as the 
 # The tests of cmd and chaos mostly wait, so they must not be the last to start. Package chaos itself
 # starts no goroutine, and takes minutes under the race detector.
 race: bin/go.work ## run native tests under the race detector
-	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./cmd/... $$(go list ./chaos/... | grep /chaos/) ./internal/mirror/... ./internal/tier/... ./internal/registry/... ./linearizability/...
+	$(GO_TEST_SHORT) -timeout 30m -race ./broker/... ./cmd/... $$(go list ./chaos/... | grep /chaos/) ./internal/mirror/... ./internal/registry/... ./linearizability/...
 
 stress: build ## repeat the short tests of changed packages under CPU load, with GOMAXPROCS 1, 2 and 8: PACKAGES=./... RUN=pattern RUNS=100 LOAD=busy loops
 	@packages="$(or $(PACKAGES),$$(.ci/changed-packages))"; [ -n "$$packages" ] || { echo "no package has changed; name some with PACKAGES=" >&2; exit 2; }; \
 	  .ci/stress $(GO_TEST_SHORT) $(if $(RUN),-run '$(value RUN)') $$packages
 
 properties: bin/go.work ## run property tests with new random seeds (make test always uses the same): CHECKS=1000
-	RAPID_SEED=0 $(GO_TEST) -count=1 $$(go list -f '{{$$p := .ImportPath}}{{range .TestImports}}{{if eq . "odradek/internal/base/steady"}}{{$$p}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "odradek/internal/base/steady"}}{{$$p}}{{end}}{{end}}' ./...) -rapid.checks=$(or $(CHECKS),1000)
+	RAPID_SEED=0 $(GO_TEST) -count=1 $$(go list -f '{{$$p := .ImportPath}}{{range .TestImports}}{{if eq . "odradek/broker/base/steady"}}{{$$p}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "odradek/broker/base/steady"}}{{$$p}}{{end}}{{end}}' ./...) -rapid.checks=$(or $(CHECKS),1000)
 
 drawn: properties ## deprecated name of make properties
 

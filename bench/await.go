@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/bench/internal/rawconn"
-	"odradek/internal/base/passing"
+	"odradek/broker/base/passing"
 )
 
 // awaitInterval is the delay between attempts to reach a node that is not ready.

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"odradek/internal/protocol/fetchrpc"
+	"odradek/broker/protocol/fetchrpc"
 )
 
 // produceTimeout is the timeout in Produce requests: how long the leader may wait for its

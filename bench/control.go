@@ -3,7 +3,7 @@ package bench
 import (
 	"context"
 
-	"odradek/internal/harness/driver"
+	"odradek/chaos/driver"
 )
 
 // Control is an external command that manages the processes of a cluster's nodes by node ID, for

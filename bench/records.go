@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/bench/internal/precise"
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // bufferedRecordsMax is the number of records that a producer buffers before it blocks. It is

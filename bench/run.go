@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // Options specify the cluster on which a workload runs, and how progress is reported.

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/textfile"
 	"odradek/chaos"
 	"odradek/chaos/proc"
-	"odradek/internal/base/textfile"
 )
 
 // Trouble specifies the faults to inject while a workload runs. Its JSON form is the format of a

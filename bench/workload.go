@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // Workload specifies what a benchmark produces and consumes. Its JSON form is the format of a

@@ -2,8 +2,8 @@ package broker
 
 import (
 	"odradek/broker/acl"
+	"odradek/broker/base/clamp"
 	"odradek/broker/config"
-	"odradek/internal/base/clamp"
 )
 
 // authorizer returns an authorizer that follows the ACLs in the metadata, or nil if the

@@ -8,11 +8,11 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/problem"
-	"odradek/internal/tier/backup"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/backup"
+	"odradek/broker/tier/store"
 )
 
 // openBackups starts the backups of the cluster's metadata, and the purge of deleted topics.

@@ -10,7 +10,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/share/state"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 )
 
 func TestBackupRequestsAreCounted(t *testing.T) {

@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/group"
 	"odradek/broker/internal/budget"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/share/state"
 	"odradek/broker/txn"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/clientload"
 )
 
 const (

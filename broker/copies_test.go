@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // copyNet is the network of a copied node. It fails the test if the copy dials an original.

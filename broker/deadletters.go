@@ -10,7 +10,7 @@ import (
 
 	"odradek/broker/internal/deadletter"
 	"odradek/broker/metrics"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // newLetterWriter returns the writer of share groups' dead letters.

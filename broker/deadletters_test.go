@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/share/state"
-	"odradek/internal/base/testutil"
 )
 
 const (

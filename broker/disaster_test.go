@@ -21,12 +21,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 )
 
 // site is an in-memory cluster in virtual time. Tests stop, copy and restore its machines as an

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/errorresponse"
 	"odradek/broker/server"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/errorresponse"
 )
 
 // dismiss rejects a request so that its client uses another node. Requests to a coordinator need an

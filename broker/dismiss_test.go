@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/wire"
-	"odradek/internal/base/testutil"
 )
 
 func TestDismissedClientLooksForAnotherCoordinator(t *testing.T) {

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"odradek/broker/acl"
+	"odradek/broker/base/strset"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
-	"odradek/internal/base/strset"
 )
 
 // Entrance describes how a Kafka client in the node's own process connects to the cluster on behalf

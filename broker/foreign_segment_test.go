@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
-	"odradek/internal/base/testutil"
 )
 
 var firstSegmentFile = fmt.Sprintf("data/t-0/%020d.log", 0)

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // loneNodeOnFullDisk returns a node with the partitions of fillPartitions, whose disk has no space

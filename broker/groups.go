@@ -11,8 +11,8 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/kept"
 	"odradek/broker/record"
-	"odradek/internal/protocol/kept"
 )
 
 // groups is the group coordinator: the shards of the offsets topic that this node leads.

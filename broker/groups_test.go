@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/secure/oauth"
 	"odradek/broker/secure/tlsnet"
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 )
 
 // testCluster is a set of in-memory brokers on one network, each with its own disk.

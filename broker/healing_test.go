@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 func TestChangedEpochCheckpointIsRebuilt(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"odradek/broker/internal/vitals"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/health"
 	"odradek/broker/replica"
 	"odradek/broker/server"
-	"odradek/internal/protocol/health"
 )
 
 var (

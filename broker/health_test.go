@@ -21,14 +21,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/health"
 	"odradek/broker/record"
 	"odradek/broker/server"
 	"odradek/broker/wire"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/health"
 )
 
 // firewalledCluster has nodes with default timeouts, whose connections a rule can fail.

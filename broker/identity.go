@@ -7,12 +7,12 @@ import (
 	"net/netip"
 
 	"odradek/broker/acl"
+	"odradek/broker/base/strset"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/sasl"
 	"odradek/broker/server"
-	"odradek/internal/base/strset"
 )
 
 // Credentials are what a client presents over a protocol other than Kafka's, such as HTTP. Fields

@@ -13,10 +13,10 @@ import (
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/private"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/server"
-	"odradek/internal/protocol/private"
 )
 
 // openNetworks creates the networks on which this node connects to other nodes, with the encryption

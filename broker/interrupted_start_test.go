@@ -8,10 +8,10 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 // loneNodeWithUnsyncedRecords returns a killed node whose topic t has the values 0 to 4, in one

@@ -7,8 +7,8 @@ import (
 
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/kept"
 	"odradek/broker/txn"
-	"odradek/internal/protocol/kept"
 )
 
 const (

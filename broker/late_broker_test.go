@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 func (m *machine) removeMetadata() {

@@ -1,10 +1,10 @@
 package broker
 
 import (
+	"odradek/broker/base/unread"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/wire"
-	"odradek/internal/base/unread"
 )
 
 // requestShare sets the default limit on the memory that client requests may hold. The limit is the

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/controller"
 	"odradek/broker/env"
@@ -17,14 +18,13 @@ import (
 	"odradek/broker/lag"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/backlog"
+	"odradek/broker/protocol/clientload"
+	"odradek/broker/protocol/private"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/replica"
 	"odradek/broker/secure"
 	"odradek/broker/share/state"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/backlog"
-	"odradek/internal/protocol/clientload"
-	"odradek/internal/protocol/private"
-	"odradek/internal/protocol/problem"
 )
 
 // nodeMetrics holds the node's counters and the collector that turns them into series.

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/metrics"
 	"odradek/broker/wire"
-	"odradek/internal/base/invariant"
 )
 
 // measured returns a node's metric values, keyed by metric name and labels.

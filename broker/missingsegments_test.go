@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // removeSegment deletes the files of a segment of t-0 from a stopped machine.

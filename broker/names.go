@@ -5,9 +5,9 @@ import (
 	"net"
 	"sync/atomic"
 
+	"odradek/broker/base/names"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/base/names"
 )
 
 // cachingNet is a network that keeps the addresses of the names that it dials.

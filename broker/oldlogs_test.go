@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
+	"odradek/broker/protocol/fetchrpc"
+	"odradek/broker/protocol/placed"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/fetchrpc"
-	"odradek/internal/protocol/placed"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 )
 
 // fetchBatches sends one consumer fetch for topic t to a machine.

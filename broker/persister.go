@@ -12,10 +12,10 @@ import (
 	"odradek/broker/api"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/link"
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/link"
 )
 
 // persister implements share.Persister over the network. It sends each request to the share

@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 // recoverQuorum runs the offline recovery on a stopped machine.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 func TestTopicRecreatedWithoutCoordinatorHasNoOffsets(t *testing.T) {

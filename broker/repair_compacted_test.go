@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 // eachStored visits the batches of partition t-0 on a machine's disk, with their files and positions.

@@ -16,8 +16,8 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
-	"odradek/internal/protocol/problem"
 )
 
 // repairCluster is three nodes with a topic t of repairRecords records, one per batch.

@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
 )
 
 func TestRestoredReplicaIsNotElected(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // inBubble runs a test on three nodes with the same settings, in the simulated time of synctest.

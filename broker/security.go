@@ -14,10 +14,10 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/server"
-	"odradek/internal/protocol/problem"
 )
 
 // listenerSecurity holds a listener's security settings, which can change while the node runs.

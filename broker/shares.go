@@ -9,12 +9,12 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/kept"
+	"odradek/broker/protocol/link"
+	"odradek/broker/protocol/private"
 	"odradek/broker/record"
 	"odradek/broker/share"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/kept"
-	"odradek/internal/protocol/link"
-	"odradek/internal/protocol/private"
 )
 
 // shares holds this node's components for share groups:

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 // withTenant runs a test with a super user, and with a user who may do everything with the topics,

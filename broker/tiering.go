@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"odradek/broker/metadata"
-	"odradek/internal/tier"
+	"odradek/broker/tier"
 )
 
 // openTiers prepares the node's use of the object store, if it is a broker and has one. It does not

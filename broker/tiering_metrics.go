@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/problem"
-	"odradek/internal/tier"
+	"odradek/broker/protocol/problem"
+	"odradek/broker/tier"
 )
 
 // measureTiers adds the metrics of tiered storage, if the node has an object store.

@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
-	"odradek/internal/tier/store"
+	"odradek/broker/protocol/problem"
+	"odradek/broker/tier/store"
 )
 
 // rejectingStore is a store whose uploads can be made to fail.

@@ -21,9 +21,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"odradek/broker/acl"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/configrpc"
+	"odradek/broker/protocol/configrpc"
 )
 
 // groupCluster has the topic orders, which Group:billing may read and Group:temps may not.

@@ -19,9 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 func issuerKey() ed25519.PrivateKey {

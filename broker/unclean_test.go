@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 func TestOnlyAnElectionOutsideTheISRCountsAsUnclean(t *testing.T) {

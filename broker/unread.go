@@ -5,15 +5,15 @@ import (
 	"strconv"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/internal/history"
 	"odradek/broker/lag"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/backlog"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/backlog"
+	"odradek/broker/protocol/changes"
 )
 
 const missedMessage = "records were deleted before a group read them"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // silence cuts the links between a node and its peers without closing a connection.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/controller"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 // throttleFollowers lets the followers of topic t fetch about one batch per minute, or without a limit.

@@ -8,7 +8,7 @@ import (
 
 // Age makes the brokers of a simulation behave as if they had run for months. Their long timers
 // last seconds, their limits are small, and their counters start near a boundary. Package
-// internal/base/aging lists all of these.
+// broker/base/aging lists all of these.
 type Age struct {
 	// Headroom is the distance from its boundary at which each counter starts.
 	Headroom int `json:"headroom"`

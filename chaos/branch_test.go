@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 func TestBranchNamesRoundTrip(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 // seconds converts fractional seconds to a Duration.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // agedSeeds is the fraction of the plans with short timeouts whose cluster is aged.

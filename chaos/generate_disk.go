@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // planBytesMax limits the size of a plan file. The largest valid schedule, indented, needs a tenth

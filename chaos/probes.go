@@ -3,7 +3,7 @@ package chaos
 import (
 	"slices"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // A Probe is a rare state of the broker that simulations report. Package broker/env/sometimes

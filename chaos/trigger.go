@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // A Trigger makes a fault wait for a broker to reach a rare state, and then hit that node. The

@@ -17,8 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/ports"
 	"odradek/internal/admin/setup"
-	"odradek/internal/base/ports"
 )
 
 // clusterNodes is the size of the test clusters. Node IDs run from 1 to clusterNodes.

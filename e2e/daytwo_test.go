@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/ports"
+	"odradek/broker/base/ports"
 )
 
 // TestDayTwo runs the maintenance script day-two while clients produce and consume. Every

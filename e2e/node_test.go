@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 )
 
 // node is the process of a single-node cluster.

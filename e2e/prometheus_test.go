@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 	"odradek/broker/metrics"
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
 )
 
 const deployDir = "../deploy/"

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 const roundTripPartitions = 3

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/store"
-	"odradek/internal/tier/store/open"
+	"odradek/broker/tier/store"
+	"odradek/broker/tier/store/open"
 )
 
 const (

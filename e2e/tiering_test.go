@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/store"
-	"odradek/internal/tier/store/open"
-	"odradek/internal/tier/store/storetest"
+	"odradek/broker/tier/store"
+	"odradek/broker/tier/store/open"
+	"odradek/broker/tier/store/storetest"
 )
 
 // TestSeaweedFS tests tiered storage with a real S3 server.

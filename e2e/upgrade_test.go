@@ -23,9 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 	"odradek/compat/released"
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
 )
 
 // The commits of the releases from which clusters are upgraded.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"testing"
 
-	"odradek/broker/api/vectors"
+	"odradek/sim/vectors"
 )
 
 // TestVectors replays the requests that were recorded against Kafka and compares the responses with

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"

@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"odradek/chaos/result"
 	"odradek/sim/campaign"
 	"odradek/sim/internal/parts/app"
-	"odradek/sim/result"
 )
 
 // These aliases keep programs working that use the names from this package.

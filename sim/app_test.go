@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/simtools/appbuild"
 	"odradek/linearizability/verdict"
+	"odradek/sim/appbuild"
 	"odradek/sim/host"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/findings"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/findings"
 	"odradek/linearizability/verdict"
 	"odradek/sim/host"
 )

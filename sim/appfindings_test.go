@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/findings"
+	"odradek/chaos/apps/findings"
 	"odradek/linearizability/verdict"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"odradek/chaos"
-	"odradek/internal/harness/clients"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/clients"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 	"odradek/sim/host"

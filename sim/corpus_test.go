@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 	"odradek/linearizability/verdict"
 )
 

@@ -34,8 +34,8 @@
 //
 // # Checks
 //
-// The table in package internal/harness/oracle defines every check, and docs/checks.md lists them.
-// Package internal/harness/apps/findings also reports warnings, which do not fail a run (docs/findings.md).
+// The table in package chaos/oracle defines every check, and docs/checks.md lists them.
+// Package chaos/apps/findings also reports warnings, which do not fail a run (docs/findings.md).
 //
 // Some faults can make the quorum lose committed metadata (chaos.Plan.MetadataRollback). From the
 // first such fault until five seconds after the fault phase, the metadata of different processes is

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 )
 
 func TestServiceResumesWhileAFaultLasts(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/clients"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/clients"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim/guest"

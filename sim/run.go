@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
@@ -25,7 +26,6 @@ import (
 	"odradek/sim/internal/parts"
 	"odradek/sim/internal/parts/app"
 	"odradek/sim/requests"
-	"odradek/sim/result"
 )
 
 // Options specifies what to run and where to write the output. Every writer may be nil.

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/outage"
+	"odradek/chaos/outage"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
-	"odradek/internal/harness/clients"
+	"odradek/chaos/clients"
 )
 
 // A simulator runs a plan in which every service is testdata/service, and returns the run's log.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/simstate"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
 	"odradek/sim/internal/readstate"
+	"odradek/sim/simstate"
 )
 
 // StateAt runs a simulation up to a simulated time, exactly as Run would, and returns its state.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/goroutines"
-	"odradek/internal/harness/simstate"
+	"odradek/sim/goroutines"
+	"odradek/sim/simstate"
 )
 
 func TestStateAtShowsAMomentOfTheOrdinaryRun(t *testing.T) {

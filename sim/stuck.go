@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/harness/goroutines"
+	"odradek/sim/goroutines"
 	"odradek/sim/host"
 	"odradek/sim/internal/parts"
 )

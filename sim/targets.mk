@@ -19,7 +19,7 @@ mutants: build ## inject known bugs into the broker and report which seeds find 
 	@bin/odradek mutants $(if $(SAMPLE),--random $(SAMPLE) --seed $(SEED)) $(if $(CLASSES),--classes $(CLASSES)) $(if $(ONLY),--only $(ONLY)) $(if $(filter command line environment,$(origin SEEDS)),--seeds $(SEEDS)) $(if $(PUBLISH),--publish $(PUBLISH)) $(if $(RESULTS),--results $(RESULTS))
 
 mutants-why: bin/go.work ## measure whether sim --why names the cause of ten known bugs: PUBLISH=file.md RESULTS=file
-	@$(GO) run ./internal/simtools/why/proof $(if $(PUBLISH),-publish $(PUBLISH)) $(if $(RESULTS),-results $(RESULTS))
+	@$(GO) run ./sim/why/proof $(if $(PUBLISH),-publish $(PUBLISH)) $(if $(RESULTS),-results $(RESULTS))
 
 speed: build ## measure the simulator: simulated seconds per second, and seeds per hour: SEEDS=1..20
 	@for plans in --standard ""; do bin/odradek sim $$plans --seeds $(if $(filter command line environment,$(origin SEEDS)),$(SEEDS),1..20) --rerun 0 | tail -n 1 | sed "s/^/$${plans:-drawn} /"; done

@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/clients"
+	"odradek/chaos/result"
 	"odradek/chaos/workload"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/clients"
 	"odradek/sim/clock"
 	"odradek/sim/faults"
 	"odradek/sim/guest"
 	"odradek/sim/internal/parts"
-	"odradek/sim/result"
 )
 
 // tasks derives from the plan a guest.Task for each simulated machine: the role and the

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/traffic"
 )
 
 func TestTrafficAgreesWithTheHistory(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/simtools/appbuild"
 	"odradek/linearizability/verdict"
+	"odradek/sim/appbuild"
 	"odradek/sim/clock"
 )
 

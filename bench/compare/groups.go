@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"odradek/bench"
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // A Group holds the results of one benchmark for both sides of a comparison. Each round contributes

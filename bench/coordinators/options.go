@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/bench"
-	"odradek/internal/base/passing"
+	"odradek/broker/base/passing"
 )
 
 // Options specify the cluster to measure, and where results are reported.

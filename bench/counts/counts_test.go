@@ -22,11 +22,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write counts.txt anew")

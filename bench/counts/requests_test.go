@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/api"
+	"odradek/broker/base/invariant"
 	"odradek/broker/wire"
-	"odradek/internal/base/invariant"
-	"odradek/internal/harness/extreme"
+	"odradek/chaos/extreme"
 )
 
 var (

@@ -11,15 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier"
-	"odradek/internal/tier/format"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier"
+	"odradek/broker/tier/format"
+	"odradek/broker/tier/store"
 )
 
 // countedStore counts the requests that object stores charge for.

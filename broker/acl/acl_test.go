@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
+	"odradek/broker/base/strset"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
-	"odradek/internal/base/strset"
 )
 
 // names share prefixes, and one of them is the wildcard.

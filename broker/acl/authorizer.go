@@ -13,7 +13,7 @@ import (
 
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // levelTrace is below debug, as in package loggers.

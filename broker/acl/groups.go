@@ -3,7 +3,7 @@ package acl
 import (
 	"strings"
 
-	"odradek/internal/base/strset"
+	"odradek/broker/base/strset"
 )
 
 // GroupType is the type of the principals that match a client's groups (Action.Groups).

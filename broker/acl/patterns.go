@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/persistent"
 	"odradek/broker/metadata"
-	"odradek/internal/base/persistent"
 )
 
 // wildcard is the resource name that matches all resources, and the host that matches all hosts.

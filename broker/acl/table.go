@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/persistent"
+	"odradek/broker/base/strset"
 	"odradek/broker/metadata"
-	"odradek/internal/base/persistent"
-	"odradek/internal/base/strset"
 )
 
 // Principal is the identity of a client, such as type User with name alice.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/kept"
 	"odradek/broker/record"
 	"odradek/broker/replica"
-	"odradek/internal/protocol/kept"
 )
 
 // Produce, key 0, versions 3 to 13 (advertised from 0).

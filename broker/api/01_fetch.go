@@ -10,9 +10,9 @@ import (
 
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/private"
 	"odradek/broker/replica"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/private"
 )
 
 // Fetch, key 1, versions 4 to 18, returns records to consumers and to followers, which identify

@@ -10,9 +10,9 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/backlog"
 	"odradek/broker/replica"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/backlog"
 )
 
 // ListOffsets, key 2, versions 1 to 11, returns the offset for a timestamp, or for a special value

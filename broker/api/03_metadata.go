@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/topicname"
 )
 
 // Metadata, key 3, versions 0 to 13, returns the live brokers and the topics with their leaders,

@@ -9,7 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group"
-	"odradek/internal/protocol/paging"
+	"odradek/broker/protocol/paging"
 )
 
 // filterValuesMax limits the filters of ListGroups and ListTransactions. A coordinator compares

@@ -8,7 +8,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
-	"odradek/internal/protocol/restored"
+	"odradek/broker/protocol/restored"
 )
 
 // createTopicsVersion is the version in which CreateTopics is forwarded to the controller,

@@ -10,8 +10,8 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/replica"
-	"odradek/internal/protocol/changes"
 )
 
 // DeleteRecords, key 21, versions 0 to 2, advances a partition's log start offset. It must be sent

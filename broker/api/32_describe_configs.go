@@ -11,7 +11,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/topicname"
 )
 
 // describedGroupsMax limits the groups of a DescribeConfigs request. Unlike a topic, a group need

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
 )
 
 // AlterReplicaLogDirs, key 34, versions 1 and 2, moves replicas between this node's data

@@ -10,9 +10,9 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/problem"
+	"odradek/broker/protocol/tiersize"
 	"odradek/broker/replica"
-	"odradek/internal/protocol/problem"
-	"odradek/internal/protocol/tiersize"
 )
 
 // DescribeLogDirs, key 35, versions 1 to 5, returns this node's data directories with all their

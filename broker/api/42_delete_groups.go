@@ -9,7 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/group"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // DeleteGroups, key 42, versions 0 to 3, deletes empty groups and their committed offsets.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/clientload"
+	"odradek/broker/protocol/clientload"
 )
 
 // The match types of a filter component.

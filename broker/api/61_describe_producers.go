@@ -8,7 +8,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/topicname"
 )
 
 // DescribeProducers, key 61, version 0, returns the producer state of a leader or follower replica,

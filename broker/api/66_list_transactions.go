@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pattern"
 	"odradek/broker/coord"
+	"odradek/broker/protocol/paging"
 	"odradek/broker/txn"
-	"odradek/internal/base/pattern"
-	"odradek/internal/protocol/paging"
 )
 
 // ListTransactions, key 66, versions 0 to 2, returns the transactional IDs that this node

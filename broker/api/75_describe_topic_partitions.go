@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/topicname"
 )
 
 // DescribeTopicPartitions, key 75, version 0, returns one page of partitions with their eligible

@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
 	"odradek/broker/replica"
 	"odradek/broker/share"
-	"odradek/internal/base/pause"
-	"odradek/internal/tier"
+	"odradek/broker/tier"
 )
 
 // ShareFetch, key 78, versions 1 to 2 (KIP-932), acquires records for a member of a share group,

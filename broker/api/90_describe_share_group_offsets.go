@@ -11,8 +11,8 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/finished"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/finished"
 )
 
 // DescribeShareGroupOffsets, key 90, versions 0 to 1 (KIP-932), returns the start offsets of

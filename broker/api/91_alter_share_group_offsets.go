@@ -11,9 +11,9 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/internal/budget"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/finished"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/finished"
 )
 
 // AlterShareGroupOffsets, key 91, version 0 (KIP-932), resets the start offsets of an empty share

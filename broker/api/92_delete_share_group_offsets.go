@@ -10,7 +10,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // DeleteShareGroupOffsets, key 92, version 0 (KIP-932), deletes an empty share group's state for

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/base/strset"
 	"odradek/broker/metadata"
 	"odradek/broker/server"
-	"odradek/internal/base/strset"
 )
 
 // Operation is an action on a resource, numbered as in Kafka's AclOperation.

@@ -15,8 +15,8 @@ import (
 	"odradek/broker/internal/budget"
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/quota"
-	"odradek/internal/protocol/changes"
 )
 
 // autoCreateTimeout limits how long the automatic creation of a topic may take.

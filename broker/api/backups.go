@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/backuprpc"
+	"odradek/broker/protocol/backuprpc"
 )
 
 // backupCall authorizes and executes a call of package backuprpc.

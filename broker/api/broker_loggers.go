@@ -9,7 +9,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/loggers"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // describeLoggers describes the levels of this node's loggers (KIP-412).

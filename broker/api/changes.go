@@ -10,9 +10,9 @@ import (
 
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/private"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/private"
+	"odradek/broker/protocol/problem"
 )
 
 // actions holds the APIs that make administrative changes. If such a request reaches the controller,

@@ -18,10 +18,10 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/kept"
-	"odradek/internal/protocol/permission"
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
+	"odradek/broker/protocol/permission"
 )
 
 func callErrorf(code *kerr.Error, format string, args ...any) error {

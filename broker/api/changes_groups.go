@@ -15,8 +15,8 @@ import (
 	"odradek/broker/group"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/changes"
 )
 
 // In the protocol, an offset reset is a commit like any other. It counts as a reset in these cases:

@@ -42,5 +42,5 @@
 //   - For each API that lists or describes state, a node builds 4 responses per user at a time.
 //
 // odradek's own commands request ListGroups and ListTransactions in pages
-// (internal/protocol/paging), so that no amount of state exceeds a client's limit for one response.
+// (broker/protocol/paging), so that no amount of state exceeds a client's limit for one response.
 package api

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/replica"
+	"odradek/broker/tier"
 	"odradek/broker/wire"
-	"odradek/internal/tier"
 )
 
 // storageErrorWait is the longest that a fetch with storage errors waits. Without any wait, the

@@ -11,14 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/topicname"
 	"odradek/broker/replica"
 	"odradek/broker/server"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/topicname"
 )
 
 // Fetch sessions (KIP-227)

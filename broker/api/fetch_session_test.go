@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/replica"
 	"odradek/broker/server"
-	"odradek/internal/base/aging"
 )
 
 func sessionRequest(id, epoch int32, partitions ...int32) *kmsg.FetchRequest {

@@ -8,9 +8,9 @@ import (
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/backlog"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/replica"
-	"odradek/internal/protocol/backlog"
-	"odradek/internal/protocol/changes"
 )
 
 // A running consumer whose next records are deleted resets its position and commits, after which its

@@ -17,15 +17,15 @@ import (
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/clientload"
+	"odradek/broker/protocol/errorresponse"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/quota"
 	"odradek/broker/replica"
 	"odradek/broker/server"
 	"odradek/broker/share"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/protocol/clientload"
-	"odradek/internal/protocol/errorresponse"
-	"odradek/internal/protocol/problem"
 )
 
 // Controller is the part of *controller.Controller that handlers use.

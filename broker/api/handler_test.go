@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/protocol/restored"
 	"odradek/broker/server"
-	"odradek/internal/protocol/restored"
 )
 
 // TestEveryVersionResponds sends an empty request of each API in each version, and decodes the

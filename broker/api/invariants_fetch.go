@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/wire"
-	"odradek/internal/base/invariant"
 )
 
 // This file holds the assertions about fetch sessions. They run only if invariant.Expensive reports

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/invariant/strict"
+	"odradek/broker/base/invariant/strict"
 )
 
 func TestInconsistentFetchSessionIsDropped(t *testing.T) {

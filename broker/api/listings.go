@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/fair"
 	"odradek/broker/wire"
-	"odradek/internal/base/fair"
 )
 
 // listingsMax limits the responses of one API in listingKeys that a node builds for one user at a

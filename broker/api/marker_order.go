@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/private"
+	"odradek/broker/protocol/private"
 )
 
 var errMarkersSuperseded = errors.New("the coordinator has since sent transaction markers on a newer connection")

@@ -3,7 +3,7 @@ package api
 import (
 	"odradek/broker/acl"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/permission"
+	"odradek/broker/protocol/permission"
 )
 
 // deniedNeeds returns the indexes of the operations that the client may not perform.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/protocol/placed"
 	"odradek/broker/replica"
-	"odradek/internal/protocol/placed"
 )
 
 // routeProduce chooses the handler for a Produce request. Ordinary requests go to produce. Requests

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/protocol/placed"
 	"odradek/broker/replica"
 	"odradek/broker/server"
-	"odradek/internal/protocol/placed"
 )
 
 func TestMirrorProduceKeepsSourceOffsets(t *testing.T) {

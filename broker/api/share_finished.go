@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/protocol/finished"
 	"odradek/broker/share"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/finished"
 )
 
 // The delivery states of finished records, as in state.Batch.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 // The epochs that open and close a share session.

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/acl"
-	"odradek/broker/api/vectors"
 	"odradek/broker/config"
 	"odradek/broker/controller"
 	"odradek/broker/coord"
@@ -27,6 +26,7 @@ import (
 	"odradek/broker/server"
 	"odradek/broker/share"
 	"odradek/broker/share/state"
+	"odradek/sim/vectors"
 )
 
 // TestVectors replays the requests recorded from Kafka against the handlers, with the real replicas

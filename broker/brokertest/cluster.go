@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/ports"
 	"odradek/broker/metadata"
-	"odradek/internal/base/ports"
 )
 
 const (

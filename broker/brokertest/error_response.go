@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/errorresponse"
+	"odradek/broker/protocol/errorresponse"
 )
 
 // ErrorResponse returns a response to req that reports err for every topic, partition, group or

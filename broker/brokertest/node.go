@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"odradek/broker"
+	"odradek/broker/base/broadcast"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/server"
-	"odradek/internal/base/broadcast"
 )
 
 // dataDir is the data directory on a node's disk.

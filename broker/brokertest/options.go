@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"odradek/broker/config"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 )
 
 // Option configures a cluster for [Start] and [New].

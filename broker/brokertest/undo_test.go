@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	_ "odradek/broker/base/invariant/strict" // a failover would hide a violation
 	"odradek/broker/brokertest"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/invariant/strict" // a failover would hide a violation
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
 )
 
 // undoCluster has three nodes and the topic t, which a test deletes and restores.

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant/strict"
 )
 
 // appendRounds appends n transactions with a record of the given size, and aborts every other one.

@@ -6,9 +6,9 @@ import (
 	"math"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/env/buggify"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // AppendInfo is the result of an append.

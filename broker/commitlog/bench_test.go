@@ -5,10 +5,10 @@ package commitlog
 import (
 	"testing"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env"
 	"odradek/broker/env/osenv"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant/strict"
 )
 
 // realDisk returns the machine's disk, so that measurements include system calls.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 func TestReadClosedSkipsOnlyCompactionGaps(t *testing.T) {

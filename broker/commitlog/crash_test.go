@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	_ "odradek/internal/base/steady"
 
 	"pgregory.net/rapid"
 )

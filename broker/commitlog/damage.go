@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // ErrDamaged means that a read needs records in a range that is known to be damaged. It wraps

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // Comparing a segment with its digest reads all of it, which a fetch must not wait for. So the digest

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant/strict"
 )
 
 // gappedLog returns a closed log with a sealed segment of 300 batches, at the offsets 1, 3, 5 and so on.

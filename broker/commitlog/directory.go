@@ -8,8 +8,8 @@ import (
 	"os"
 	"sync/atomic"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/env"
-	"odradek/internal/base/invariant"
 )
 
 // directory accesses a log's files, and remembers the error that has left their content unknown.

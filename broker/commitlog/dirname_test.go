@@ -6,9 +6,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	_ "odradek/internal/base/steady"
 )
 
 func TestParseDirName(t *testing.T) {

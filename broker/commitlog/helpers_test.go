@@ -8,11 +8,11 @@ import (
 	"math/rand/v2"
 	"time"
 
+	_ "odradek/broker/base/invariant/strict"
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	_ "odradek/internal/base/invariant/strict"
-	"odradek/internal/base/testutil"
 )
 
 // tester is what testing.TB and rapid.T share.

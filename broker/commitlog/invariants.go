@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // Assertions

@@ -4,8 +4,8 @@ import (
 	"io"
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // batchInfo is what the expensive assertions remember of a batch.

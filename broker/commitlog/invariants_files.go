@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/invariant"
+	"odradek/broker/base/invariant"
 )
 
 // This file compares the log with its directory, and checks that Open can decode what is written.

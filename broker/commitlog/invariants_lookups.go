@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"odradek/internal/base/invariant"
+	"odradek/broker/base/invariant"
 )
 
 // If the expensive assertions are on, the results of lookups are compared with the catalogs.

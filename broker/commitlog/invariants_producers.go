@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // compareSegments compares the segments, their indexes and the epoch history with each other and

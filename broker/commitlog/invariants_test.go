@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
 )
 
 // auditedScript has a sealed segment up to offset 4 and an active one up to 12. Producer 2 has an

@@ -5,8 +5,8 @@ import (
 	"path"
 	"testing"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/invariant/strict"
 )
 
 // The log has 20 GiB, nearly all of it holes. The test counts the bytes that Open reads.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/invariant/strict"
 )
 
 func TestPreparedStartIsKeptOnlyIfUsed(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // batchesKept is the number of batches per producer that are remembered for duplicate detection: as

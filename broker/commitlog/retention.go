@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"time"
 
+	"odradek/broker/base/clamp"
 	"odradek/broker/env"
-	"odradek/internal/base/clamp"
 )
 
 // SegmentInfo describes a segment for retention and compaction planning. The segment spans the

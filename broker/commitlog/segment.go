@@ -9,9 +9,9 @@ import (
 	"os"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/env"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // segment is one log file with its index. Log.mu guards its fields. base never changes. file

@@ -3,7 +3,7 @@ package config
 import (
 	"time"
 
-	"odradek/internal/base/clamp"
+	"odradek/broker/base/clamp"
 )
 
 // DeletionProtection is the topic key that rejects requests which would delete records.

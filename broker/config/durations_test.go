@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/clamp"
+	"odradek/broker/base/clamp"
 )
 
 // durationsOf collects all durations in a configuration struct, by field path.

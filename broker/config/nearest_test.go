@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 func TestNearestSuggestsSimilarKey(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // Each key is set in turn, so a field that is not copied, or is copied from the wrong source, differs

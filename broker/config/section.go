@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/base/clamp"
+	"odradek/broker/base/clamp"
 )
 
 // section is a pointer to a configuration struct, with the keys that fill its fields.

@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // errNotActive means that this node is not the active controller, or that it lost that role before

@@ -13,9 +13,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 // withBootstrapServers configures a node with the addresses of the given nodes as bootstrap

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/base/silence"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/env"
-	"odradek/internal/base/silence"
 )
 
 const (

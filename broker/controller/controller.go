@@ -11,11 +11,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/broadcast"
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
-	"odradek/internal/base/broadcast"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 
 	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // demotions is the active controller's state for nodes that run but make no progress.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/controller/raftstore"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 // fsm applies the metadata log to the image. Raft calls it from a single goroutine.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/broadcast"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/broadcast"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // Standing is what a node has learned from its last heartbeat.

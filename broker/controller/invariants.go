@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // logViolation logs an invariant violation, and does nothing if err is nil. The messages for each

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // The checks in this file compare metadata images with the records, snapshots and deltas that

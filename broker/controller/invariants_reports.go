@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // This file compares the active controller's soft state with the requests that it comes from, and

@@ -12,13 +12,13 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
+	"odradek/broker/base/testutil"
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 func TestViolatingDecisionIsRejectedAndControllerContinues(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // leaseIdleMax is how long a broker keeps a lease that it does not use. Each change is a metadata record.

@@ -7,7 +7,7 @@ import (
 
 	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // LogReporter describes the logs of a node's replicas of leaderless partitions. The node sends

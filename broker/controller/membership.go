@@ -10,10 +10,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/broadcast"
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
-	"odradek/internal/base/broadcast"
 )
 
 // membershipRetry is the backoff after a failed membership change.

@@ -19,8 +19,8 @@ import (
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/env/buggify"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/health"
+	"odradek/broker/protocol/logreport"
 )
 
 // The backoff after a rejected registration starts at registrationRetryMin, and doubles up to

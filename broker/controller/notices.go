@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 const noticePauseMin = 5 * time.Second

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 func TestOpenRejectsCopiedDirectory(t *testing.T) {

@@ -3,8 +3,8 @@ package controller
 import (
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 func TestOnlyANewlyRegisteredLeaderEndsTheProbationOfAPartition(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/base/pause"
 )
 
 const (

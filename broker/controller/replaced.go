@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 // Detecting two processes with the same node ID.

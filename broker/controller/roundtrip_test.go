@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 func TestRPCsRoundTripAtTheBoundariesOfTheirFields(t *testing.T) {

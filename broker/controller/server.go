@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/errorresponse"
+	"odradek/broker/protocol/errorresponse"
 )
 
 // responsesQueuedMax limits the unsent responses per connection. A node that stops reading is

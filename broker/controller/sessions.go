@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // sessions tracks the liveness of all nodes on the active controller.

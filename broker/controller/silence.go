@@ -8,7 +8,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // A machine that vanishes closes no connection, so only its silence shows that it is gone. The session

@@ -7,7 +7,7 @@ import (
 
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/env"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // diskProbeKey is the key of the internal request that makes the recipient probe the disk of its

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/controller/internal/raftnode"
-	"odradek/internal/base/aging"
 )
 
 const (

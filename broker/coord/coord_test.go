@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/coord"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
-	"odradek/internal/base/testutil"
 )
 
 // counter is a machine that counts the records written for each key.

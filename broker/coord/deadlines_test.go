@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 func TestDeadlinesAgreeWithMap(t *testing.T) {

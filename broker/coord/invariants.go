@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // Checker is a Machine that checks its own invariants. An error from any of its methods takes the

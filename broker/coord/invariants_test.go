@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/coord"
 	"odradek/broker/replica"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
 )
 
 func (c *counter) CheckEffects(coord.Effects) error { return c.violation }

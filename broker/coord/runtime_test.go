@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant/strict"
 )
 
 // A shard whose append fails because of a leader change is reloaded at the same time as the change

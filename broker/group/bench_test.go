@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"odradek/internal/base/invariant/strict"
+	"odradek/broker/base/invariant/strict"
 )
 
 // BenchmarkReplay measures the cost per committed offset of loading a coordinator. A failover may

@@ -3,8 +3,8 @@ package group
 import (
 	"iter"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/coord"
-	"odradek/internal/base/aging"
 )
 
 // changeNamesMax and aging.TopicChangesMax limit a changeLog. A group that needs entries that the

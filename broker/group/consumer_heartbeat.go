@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pattern"
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
-	"odradek/internal/base/pattern"
 )
 
 // ConsumerHeartbeat handles ConsumerGroupHeartbeat, with which a member joins, reports its

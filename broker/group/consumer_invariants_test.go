@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
-	_ "odradek/internal/base/steady"
 )
 
 // consumer is a client in a randomized consumer group test. It follows the protocol, but may stop

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/pattern"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/pattern"
 )
 
 // regexCache lets a consumer group update the topics that its regular expressions match without

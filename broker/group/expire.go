@@ -3,8 +3,8 @@ package group
 import (
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/coord"
-	"odradek/internal/base/aging"
 )
 
 // expireOffsets deletes the offsets that have been unused for the retention time, and the groups

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // checkIndexes compares the state that is derived from the metadata with a computation from scratch.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/invariant"
 	"odradek/broker/coord"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/invariant"
 )
 
 var _ coord.Checker = (*Machine)(nil)

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"odradek/broker/base/pattern"
 	"odradek/broker/group/streams"
 	"odradek/broker/metadata"
-	"odradek/internal/base/pattern"
 )
 
 // This file checks that groups react to changes of topics and ACLs. A notification may lag behind

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
-	"odradek/internal/base/aging"
 )
 
 // The classic group protocol

@@ -12,7 +12,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // The offsets of a deleted topic are deleted, as in Kafka. While the topic is kept, so is a copy of

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 func keptExample() coord.Record {

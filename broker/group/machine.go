@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/multimap"
 	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/multimap"
 )
 
 // Config holds the settings that apply to all groups. The comments give Kafka's configuration keys.

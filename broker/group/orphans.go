@@ -9,7 +9,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // Offsets are stored under their topic's name, but belong to its ID. An offset is an orphan if its

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // recreatedTopic returns metadata in which the topic t has the ID second, and first is kept.

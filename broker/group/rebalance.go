@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
-	"odradek/internal/base/aging"
 )
 
 // rebalance starts a join phase, or completes the current one if all members have joined.

@@ -10,7 +10,7 @@ import (
 
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // The key versions, which serve as record types. An offset commit may have version 0 or 1.

@@ -11,7 +11,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // When a restored topic takes its name from a newer one, the offsets under that name are the newer

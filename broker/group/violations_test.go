@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
-	"odradek/internal/base/invariant/strict"
 )
 
 // run executes transcript lines.

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	_ "odradek/broker/base/invariant/strict"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/invariant/strict"
 )
 
 // world is a machine's test environment: a log, a clock and a source of IDs. It performs effects as

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // Decoder decodes a record of an internal topic into JSON, in the format of kafka-dump-log.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
-	"odradek/internal/base/testutil"
 )
 
 // A stray log is included and labelled. A partially deleted log and lost+found are skipped.

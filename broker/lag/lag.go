@@ -17,10 +17,10 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/backlog"
 	"odradek/broker/replica"
 	"odradek/broker/txn/courier"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/backlog"
 )
 
 const (

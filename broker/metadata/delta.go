@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"odradek/internal/base/persistent"
+	"odradek/broker/base/persistent"
 )
 
 // Delta lists the differences between two images, so that subscribers don't have to scan the whole

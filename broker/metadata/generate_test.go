@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 // drawRecord generates a record of any kind that is consistent with the image.

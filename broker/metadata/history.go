@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // A version alone does not identify an image. A quorum that is restored from a backup reuses the

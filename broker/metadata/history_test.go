@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // extend applies a batch that starts a branch, unless id is empty.

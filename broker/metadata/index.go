@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/persistent"
+	"odradek/broker/base/persistent"
 )
 
 // An image has one of two forms, and its methods work on both:

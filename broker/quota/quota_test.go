@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 var start = time.Unix(1_700_000_000, 0)

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant/strict"
 )
 
 // appendToAll appends a batch to each of node 1's partitions.

@@ -3,9 +3,9 @@ package replica
 import (
 	"testing"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant/strict"
 )
 
 // lone returns a partition whose leader is the only running node.

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 func TestNewTopicIsCompactedFromItsStart(t *testing.T) {

@@ -24,8 +24,8 @@ import (
 	"odradek/broker/env/room"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/tier"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier"
+	"odradek/broker/tier/store"
 )
 
 // cluster is a set of nodes with real logs on in-memory disks and an in-memory network. Its fake

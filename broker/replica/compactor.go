@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/env"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/problem"
 )
 
 // compactor compacts one replica's log.

@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/replica/internal/lifecycle"
 	"odradek/broker/wire"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/problem"
 )
 
 // DamagedDirectory is a reserved directory ID. A node assigns a replica to it in

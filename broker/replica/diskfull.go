@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 const (

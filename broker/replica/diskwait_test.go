@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/invariant/strict"
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant/strict"
-	"odradek/internal/base/testutil"
 )
 
 func TestFollowerReplicatesWhileAnotherPartitionWaitsForItsDisk(t *testing.T) {

@@ -172,7 +172,7 @@
 // a damaged part of the other's log for that wait for the operator.
 //
 // Damaged ranges and failing background work are reported in a tagged field of DescribeLogDirs
-// (internal/protocol/problem).
+// (broker/protocol/problem).
 //
 // # Tiered replicas
 //

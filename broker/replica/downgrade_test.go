@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
-	"odradek/internal/base/testutil"
 )
 
 // newerFiles returns the files of the node's log that release 0.3.0 neither writes nor deletes.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // kafkaErrors maps errors of the lower layers to Kafka's error codes. The first match wins.

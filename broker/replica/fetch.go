@@ -13,8 +13,8 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
 	"odradek/broker/record"
+	"odradek/broker/tier"
 	"odradek/broker/wire"
-	"odradek/internal/tier"
 )
 
 // FetchRequest requests records of a partition.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/link"
-	"odradek/internal/protocol/private"
+	"odradek/broker/protocol/link"
+	"odradek/broker/protocol/private"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/problem"
 )
 
 // errDiverged means that the leader reports a divergence, but truncating changed nothing in this

@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 // The election waits for the replica's report.

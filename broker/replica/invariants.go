@@ -5,11 +5,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/logreport"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/logreport"
 )
 
 // Assertions

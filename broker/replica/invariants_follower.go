@@ -3,8 +3,8 @@ package replica
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // truncationPermit records, for the assertions, which truncation the leader's latest response

@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // imageScanPartitions limits the cost of verifyImage: on average, it compares this many partitions

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // verifyFetch compares the result of a fetch with its request and the partition. end is the offset

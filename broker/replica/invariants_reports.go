@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // This file compares what a node writes to checkpoints, or sends to the controller and to repairing

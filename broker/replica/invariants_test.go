@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // corrupt changes a replica's state in a critical section.

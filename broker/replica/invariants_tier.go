@@ -1,6 +1,6 @@
 package replica
 
-import "odradek/internal/base/invariant"
+import "odradek/broker/base/invariant"
 
 // verify compares the replica's work on the tier with its role. On a leader, it also compares
 // the log with the tier.

@@ -12,7 +12,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // While the metadata keeps a deleted topic (see package kept), its logs are closed, and renamed to

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // deleteAndKeep deletes a topic with one partition so that it can be restored.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/protocol/kept"
 	"odradek/broker/record"
-	"odradek/internal/protocol/kept"
 )
 
 // endKeptTransactions ends the transactions that were open when a restored topic was deleted. Their

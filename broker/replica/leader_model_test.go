@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 const modelLagMax = 10 * time.Second

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // leaderless is the set of this node's replicas whose partitions may have no leader. The controller

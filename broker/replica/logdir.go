@@ -6,13 +6,13 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/room"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // LogDir is one of a node's data directories (log.dirs), typically on a separate disk.

@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/base/pause"
 )
 
 // After a disk failure, a replica may have lost records that it has acknowledged. It recovers in

@@ -20,9 +20,9 @@ import (
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/health"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/protocol/health"
-	"odradek/internal/tier"
+	"odradek/broker/tier"
 )
 
 // Controller is the part of *controller.Controller that replication uses.

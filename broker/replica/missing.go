@@ -9,8 +9,8 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/protocol/problem"
 )
 
 // A log may lack segment files, because an operator deleted them while the node was stopped.

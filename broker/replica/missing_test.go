@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // startWithout gives a single replica one segment for each of four records, and restarts it after a

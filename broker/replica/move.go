@@ -10,12 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/sometimes"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/problem"
 )
 
 // future is the log that will replace a replica's current log, in another data directory

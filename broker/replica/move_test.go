@@ -13,12 +13,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // writeTo appends on the leader to a topic that was created by topics.

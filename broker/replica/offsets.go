@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/commitlog"
+	"odradek/broker/tier"
 	"odradek/broker/wire"
-	"odradek/internal/tier"
 )
 
 // The special timestamps of ListOffsets.

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/link"
+	"odradek/broker/protocol/private"
 	"odradek/broker/record"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/link"
-	"odradek/internal/protocol/private"
 )
 
 // peerTimeout bounds the silence in a repair's fetch. Repairs run one at a time, so a node that hangs must

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // Problems returns the problems of all data directories and their replicas.

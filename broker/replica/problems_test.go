@@ -11,7 +11,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 func (c *cluster) wantProblems(when string, want ...problem.Kind) {

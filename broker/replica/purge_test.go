@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // createWithValue creates a compacted partition whose tombstones expire quickly, with one key.

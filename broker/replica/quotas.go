@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
 	"odradek/broker/quota"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/pause"
 )
 
 // throttles holds the node's replication quotas (KIP-73): for throttled replicas as leader and as

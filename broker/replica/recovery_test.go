@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/invariant/strict"
 )
 
 // startReads tracks a node's reads of segment files during startup.

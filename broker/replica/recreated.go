@@ -1,8 +1,8 @@
 package replica
 
 import (
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 // deletedTopics holds the names of recently deleted topics. Their producers may still run, and

@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 func TestProducerContinuesItsSequenceOnlyInARecreatedTopic(t *testing.T) {

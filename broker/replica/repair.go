@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // repairBackoffMin is the first delay after a failed repair. It doubles with each

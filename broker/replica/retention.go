@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // TopicRetention holds a topic's retention and compaction settings, which the log does not apply

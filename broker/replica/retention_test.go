@@ -15,14 +15,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant/strict"
-	"odradek/internal/protocol/problem"
 )
 
 // deleting starts a DeleteRecords request. result returns nil until it completes.

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant/strict"
 )
 
 // opCounts counts a disk's operations by kind.

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 const (

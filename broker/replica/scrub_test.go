@@ -12,8 +12,8 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
-	"odradek/internal/protocol/problem"
 )
 
 // scrubbedSegments is the number of sealed segments that fillSegments writes, of one batch each.

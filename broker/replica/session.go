@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 // session is the follower's side of an incremental fetch session (KIP-227). It tracks the position

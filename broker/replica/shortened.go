@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"odradek/broker/commitlog"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // shortening records that a log may have lost its last committed records. They are lost permanently if

@@ -8,8 +8,8 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/protocol/problem"
 )
 
 // replicaState is the part of a Partition that its components share. Each component embeds a

@@ -10,7 +10,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // A data directory may contain entries that the metadata doesn't assign to this node: an operator's

@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // A move ends by swapping directory names. Each step is durable before the next starts:

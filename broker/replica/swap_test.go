@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 // obstacles create an entry at a path that is not one of the cluster's logs. kept is set if the

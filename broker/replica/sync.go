@@ -3,10 +3,10 @@ package replica
 import (
 	"time"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/pause"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/buggify"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/pause"
 )
 
 // TopicSettings holds the topic configs that replication uses.

@@ -4,8 +4,8 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/tier"
-	"odradek/internal/tier/format"
+	"odradek/broker/tier"
+	"odradek/broker/tier/format"
 )
 
 // Records that are set aside (truncated.go) may be tiered. No replica fetches those again, so the

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/protocol/problem"
-	"odradek/internal/tier"
+	"odradek/broker/protocol/problem"
+	"odradek/broker/tier"
 )
 
 // Deleting the local copy of tiered records

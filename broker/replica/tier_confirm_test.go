@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/problem"
-	"odradek/internal/tier"
-	"odradek/internal/tier/store"
+	"odradek/broker/protocol/problem"
+	"odradek/broker/tier"
+	"odradek/broker/tier/store"
 )
 
 // segmentObject returns the key and the size of the tiered segment that starts at an offset below 10.

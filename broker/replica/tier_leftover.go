@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/tier"
-	"odradek/internal/tier/format"
+	"odradek/broker/tier"
+	"odradek/broker/tier/format"
 )
 
 // A segment file stays until the local start has passed all of its records. Its earlier records are

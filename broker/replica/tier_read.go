@@ -9,8 +9,8 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
+	"odradek/broker/tier"
 	"odradek/broker/wire"
-	"odradek/internal/tier"
 )
 
 // TierLookupTimeout is how long a lookup waits for the object store if its request has no timeout.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/tier"
+	"odradek/broker/tier"
 )
 
 // Removing replicas of a tiered partition

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/record"
-	"odradek/internal/base/pause"
-	"odradek/internal/tier"
-	"odradek/internal/tier/format"
+	"odradek/broker/tier"
+	"odradek/broker/tier/format"
 )
 
 // Restarting at the tier's end

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"odradek/broker/metadata"
-	"odradek/internal/tier"
-	"odradek/internal/tier/format"
+	"odradek/broker/tier"
+	"odradek/broker/tier/format"
 )
 
 // errTierNotAsked interrupts a copy that would discard records which the object store may have.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 func TestDiscardDropsOnlyWhatTheStoreLacks(t *testing.T) {

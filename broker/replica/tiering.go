@@ -10,8 +10,8 @@ import (
 
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/metadata"
-	"odradek/internal/tier"
-	"odradek/internal/tier/format"
+	"odradek/broker/tier"
+	"odradek/broker/tier/format"
 )
 
 // Tiered partitions

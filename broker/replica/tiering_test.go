@@ -11,14 +11,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/logreport"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/logreport"
-	"odradek/internal/protocol/problem"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 )
 
 // testTiered is testCluster with an object store. Topic t is tiered, has a segment for each batch,

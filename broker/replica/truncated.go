@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // A follower truncates the records that its leader doesn't have. After an election from the ISR,

@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // A leader acknowledges an append with acks=1 on its own only while the node has a lease, which shows that

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 func TestLeaderWithoutSessionDoesNotAcknowledgeAlone(t *testing.T) {

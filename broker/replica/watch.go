@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/replica/internal/lifecycle"
-	"odradek/internal/base/invariant"
 )
 
 // Isolation determines how far a reader may read.

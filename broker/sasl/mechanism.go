@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"odradek/internal/base/strset"
+	"odradek/broker/base/strset"
 )
 
 // The names of the mechanisms in SaslHandshake.

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/logins"
 	"odradek/broker/env"
 	"odradek/broker/loggers"
 	"odradek/broker/sasl"
 	"odradek/broker/wire"
-	"odradek/internal/base/logins"
 )
 
 // Door is the policy by which a listener authenticates and authorizes the connections that it

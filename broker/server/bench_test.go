@@ -16,8 +16,8 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/env/osenv"
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/clientload"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

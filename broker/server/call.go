@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/strset"
 	"odradek/broker/internal/budget"
 	"odradek/broker/wire"
-	"odradek/internal/base/strset"
 )
 
 // Handler handles requests.

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/unread"
 	"odradek/broker/env"
 	"odradek/broker/sasl"
 	"odradek/broker/wire"
-	"odradek/internal/base/unread"
 )
 
 // Reasons for closing a connection, other than errors from the peer or a handler.

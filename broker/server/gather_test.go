@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/env"
 	"odradek/broker/wire"
-	_ "odradek/internal/base/steady"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"

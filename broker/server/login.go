@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/logins"
 	"odradek/broker/env"
 	"odradek/broker/sasl"
 	"odradek/broker/wire"
-	"odradek/internal/base/logins"
 )
 
 // loginState tracks the resource limits that apply to a connection while its client authenticates.

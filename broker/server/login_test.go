@@ -17,10 +17,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/logins"
 	"odradek/broker/env/memenv"
 	"odradek/broker/sasl"
 	"odradek/broker/wire"
-	"odradek/internal/base/logins"
 )
 
 // receiveBytesMax is the default of sasl.server.max.receive.size.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/clientload"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

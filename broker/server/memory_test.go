@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/unread"
 	"odradek/broker/wire"
-	"odradek/internal/base/unread"
 )
 
 // budgetSampler records the peak usage of a budget.

@@ -3,8 +3,8 @@ package server
 import (
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/wire"
-	"odradek/internal/base/aging"
 )
 
 // snapshot is the state of a connection at one periodic check by conn.reap.

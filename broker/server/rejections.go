@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/clientload"
 )
 
 // The protocol has no response to a request that can't be parsed, so its client sees only a closed

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/private"
 	"odradek/broker/wire"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/private"
 )
 
 // A listener accepts a few connections beyond its limit, so that clients can't lock out the other nodes

@@ -10,14 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/logins"
+	"odradek/broker/base/unread"
 	"odradek/broker/env"
 	"odradek/broker/internal/budget"
 	"odradek/broker/loggers"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/wire"
-	"odradek/internal/base/logins"
-	"odradek/internal/base/unread"
-	"odradek/internal/protocol/clientload"
 )
 
 // Config configures a Server. Zero fields have defaults.

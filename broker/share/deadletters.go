@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/internal/deadletter"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
-	"odradek/internal/base/pause"
 )
 
 const (

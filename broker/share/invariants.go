@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/share/state"
-	"odradek/internal/base/invariant"
 )
 
 // checkWindow checks the window's bounds in constant time, and returns the first violation that any

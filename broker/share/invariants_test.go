@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/share/state"
-	"odradek/internal/base/invariant/strict"
 )
 
 func TestWrongWindowOperationIsFound(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/share/state"
-	"odradek/internal/base/invariant"
 )
 
 // This file has the assertions of a Window. The expensive ones compute the expected effect of an

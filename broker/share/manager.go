@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/multimap"
 	"odradek/broker/internal/deadletter"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
-	"odradek/internal/base/multimap"
 )
 
 // Persister reads and writes the state of share-partitions at the share coordinator, on whichever

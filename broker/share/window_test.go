@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/share/state"
-	_ "odradek/internal/base/steady"
 )
 
 var limits = Limits{LockDuration: 10 * time.Second, DeliveriesMax: 3, InFlightMax: 30}

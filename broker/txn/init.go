@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
-	"odradek/internal/base/aging"
 )
 
 // InitRequest is an InitProducerId request with a transactional ID.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/coord"
-	_ "odradek/internal/base/steady"
 )
 
 // client is a producer's view of its own state.

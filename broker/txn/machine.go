@@ -7,10 +7,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/env/sometimes"
-	"odradek/internal/base/aging"
 )
 
 // Config holds the settings that apply to all transactions.

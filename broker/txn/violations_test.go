@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/coord"
-	"odradek/internal/base/invariant/strict"
 )
 
 var testPartitions = []Partition{{"t", 0}, {"t", 1}}

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	_ "odradek/broker/base/invariant/strict"
 	"odradek/broker/coord"
-	_ "odradek/internal/base/invariant/strict"
 )
 
 // world is a machine's test environment: a log, a clock, producer IDs, and a sender whose markers

@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
+	"odradek/broker/base/silence"
 	"odradek/broker/env"
-	"odradek/internal/base/silence"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,7 +3,7 @@ package wire
 import (
 	"encoding/binary"
 
-	"odradek/internal/protocol/private"
+	"odradek/broker/protocol/private"
 )
 
 // IsPlainProduce reports whether a frame's first bytes are those of a non-transactional produce

@@ -17,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/clamp"
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/clamp"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
 )
 
 // Dial opens a connection, as for kgo.Dialer.

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/pause"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
 	"odradek/internal/mirror"
 )
 

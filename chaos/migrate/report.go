@@ -7,7 +7,7 @@
 package migrate
 
 import (
-	"odradek/internal/protocol/finished"
+	"odradek/broker/protocol/finished"
 )
 
 // Outcome is the result of a command.

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/protocol/finished"
 	"odradek/chaos"
 	"odradek/internal/admin/groups"
-	"odradek/internal/protocol/finished"
 )
 
 var shareGroup = groups.Group{Group: chaos.MigratedPrefix + "workers", Type: groups.Share}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 )
 
 // placeholders returns the values for the commands of an instance or a dependency, which listens at an

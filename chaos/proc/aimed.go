@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/traffic"
 )
 
 // direct releases the inputs and plays the aimed faults.

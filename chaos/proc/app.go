@@ -17,18 +17,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/container"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/findings"
+	"odradek/chaos/apps/supervision"
+	"odradek/chaos/apps/traffic"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/chaos/workload"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/container"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/supervision"
-	"odradek/internal/harness/apps/traffic"
-	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
-	"odradek/sim/result"
 )
 
 // AppOptions configure a run of a user's programs.

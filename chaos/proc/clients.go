@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/clients"
 	"odradek/chaos/workload"
-	"odradek/internal/harness/clients"
 	"odradek/linearizability/history"
 )
 

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/base/ports"
 	"odradek/chaos"
-	"odradek/internal/base/ports"
 )
 
 // Kinds lists the kinds of fault that real processes support, with network namespaces (onHosts) or

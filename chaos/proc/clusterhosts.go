@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 )
 
 const hostsFile = "/etc/hosts"

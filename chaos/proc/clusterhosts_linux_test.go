@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 func TestOnlyTheLaunchedCommandSeesTheClusterNames(t *testing.T) {

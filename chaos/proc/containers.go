@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/container"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/container"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/traffic"
 )
 
 // addContainers creates the containers of the instances and dependencies that are images. All relays

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/fetchrpc"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/traffic"
-	"odradek/internal/protocol/fetchrpc"
+	"odradek/chaos/apps/traffic"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/supervision"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/supervision"
 )
 
 // dependencyStopMax is how long a dependency may take to exit. A database that is killed right away

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 )
 
 func shell(script string) []string { return []string{"sh", "-c", script} }

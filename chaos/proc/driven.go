@@ -16,7 +16,7 @@ import (
 	"unicode/utf16"
 
 	"odradek/chaos"
-	"odradek/internal/harness/driver"
+	"odradek/chaos/driver"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // acceptMax is how long a node that serves may take to accept a connection.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/driver"
+	"odradek/chaos/driver"
 )
 
 // drivenKinds lists the kinds of fault that can be injected through a driver. The first start of a

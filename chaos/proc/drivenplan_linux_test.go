@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/driver"
+	"odradek/chaos/driver"
 )
 
 func TestGeneratedPlansFitDriverWithoutFeatures(t *testing.T) {

@@ -3,8 +3,8 @@ package proc
 import (
 	"time"
 
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/traffic"
 )
 
 // followExchange implements relay.filter for a dependency. It lets the director lose responses.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/clients"
-	"odradek/internal/harness/oracle"
+	"odradek/broker/base/pause"
+	"odradek/chaos/clients"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 )
 

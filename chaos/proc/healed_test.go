@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/supervision"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/supervision"
+	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim/result"
 )
 
 func TestProgramIsNotBlamedForANodeThatStaysDown(t *testing.T) {

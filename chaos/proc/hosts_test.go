@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 )
 
 // echoAt makes the test binary run an echo server at the given address. That is the program in each

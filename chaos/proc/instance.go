@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/supervision"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/supervision"
+	"odradek/chaos/apps/traffic"
 )
 
 // An instance supervises one copy of a service: it starts the command, plays the plan's kills on it,

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 )
 
 func TestCrashDuringShutdownIsAViolation(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
-	"odradek/sim/result"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/result"
 )
 
 // giveUpAfter is how long a cut link buffers data before the connection fails, like netsim's

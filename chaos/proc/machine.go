@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"odradek/internal/harness/apps/container"
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/container"
+	"odradek/chaos/apps/external"
 )
 
 // A machine is where the command of an instance or a dependency runs.

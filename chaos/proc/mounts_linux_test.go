@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/driver"
+	"odradek/chaos/driver"
 )
 
 // skipUnless skips a test if a shell command fails in a new mount namespace.

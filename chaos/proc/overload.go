@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/supervision"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/broker/base/pause"
+	"odradek/chaos/apps/findings"
+	"odradek/chaos/apps/supervision"
+	"odradek/chaos/apps/traffic"
 	"odradek/linearizability/verdict"
 )
 

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/supervision"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/findings"
+	"odradek/chaos/apps/supervision"
+	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim/result"
 )
 
 func overloadedRun(outcome result.Result) *appRun {

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 )
 
 // A Program is the command of a service.

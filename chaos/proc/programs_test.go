@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 )
 
 func TestCommandReceivesItsAddresses(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/ports"
 	"odradek/chaos"
-	"odradek/internal/base/ports"
 )
 
 // relayFixture is an echo server behind the relay of node 1 of 3. Its callers count as node 2.

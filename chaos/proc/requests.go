@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/traffic"
 )
 
 // sendRequests spreads HTTP requests, as the director releases them, over the running

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"
 )

@@ -15,14 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/chaos"
+	"odradek/chaos/clients"
+	"odradek/chaos/driver"
+	"odradek/chaos/oracle"
+	"odradek/chaos/outage"
+	"odradek/chaos/result"
 	"odradek/chaos/workload"
-	"odradek/internal/harness/clients"
-	"odradek/internal/harness/driver"
-	"odradek/internal/harness/oracle"
-	"odradek/internal/harness/outage"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
-	"odradek/sim/result"
 )
 
 // Options configure a run.

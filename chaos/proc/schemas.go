@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/traffic"
 )
 
 // registryTimeout limits a request to the schema registry of one node.

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"odradek/internal/base/authority"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/broker/base/authority"
+	"odradek/chaos/apps/traffic"
 )
 
 // caFile is the name of {ca} in the run's directory.

@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/traffic"
 )
 
 // addSinks adds the sinks to the log, in the order of the configuration, and starts the endpoints.

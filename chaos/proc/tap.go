@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/traffic"
-	"odradek/sim/result"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 )
 
 // A tap feeds the relayed connections to a traffic.Observer, and holds the clock of an app's run.

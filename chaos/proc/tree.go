@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"odradek/internal/harness/apps/container"
+	"odradek/chaos/apps/container"
 )
 
 // A tree is a running command with all its descendants, such as a shell script and the JVM that it

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // A child in a session of its own is out of reach of a signal to the command's process group.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // watchEvery is the interval between metadata requests. A fault that targets a leader may therefore

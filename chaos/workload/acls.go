@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/clientload"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/clientload"
 )
 
 // RightsEvent is a line that Guard writes for the simulator's ACL check. It describes either an ACL

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
 )
 
 // groupsPause is the time between two logins on one connection. Nodes require at least a second.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 	"odradek/chaos"
 	"odradek/internal/admin/operate"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
 	"odradek/linearizability/history"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
 )
 
 // finish uses every name once more, and makes the final reads.

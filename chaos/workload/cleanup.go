@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/passing"
 	"odradek/chaos"
-	"odradek/internal/base/passing"
 )
 
 // CleanUp deletes the groups and topics that a plan's clients created on a cluster. It retries

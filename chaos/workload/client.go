@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 	"odradek/linearizability/history"
 )
 

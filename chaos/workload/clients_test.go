@@ -18,12 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/chaos"
 	"odradek/chaos/workload"
-	"odradek/internal/base/testutil"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/base/passing"
+	"odradek/broker/base/passing"
 	"odradek/linearizability/history"
 )
 

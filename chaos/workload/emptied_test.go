@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos/workload"
-	"odradek/internal/base/testutil"
 )
 
 // newClientHook implements kgo.HookNewClient.

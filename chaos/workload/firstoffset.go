@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/clamp"
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/placed"
 	"odradek/chaos"
-	"odradek/internal/base/clamp"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/placed"
 )
 
 // createAtFirstOffset creates a topic whose partitions start at its FirstOffset. The topic starts as

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
 )
 
 // This file holds what all restarting clients share: a sequence of incarnations, each with its own

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
 )
 
 // ProduceInputs produces the input records of an app, each input spread evenly from now until the

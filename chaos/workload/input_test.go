@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
 	"odradek/chaos/workload"
-	"odradek/internal/base/testutil"
 )
 
 // forgetful is a connection that breaks instead of delivering a response, once it is a second old.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
 )
 
 // A new leader may briefly have stale offsets, so monitors query it several times right after an

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 	"odradek/chaos"
 	"odradek/internal/admin/operate"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
 )
 
 // OperateNodes executes an operator's node commands, each at its time after start, or when the

@@ -3,9 +3,9 @@ package workload
 import (
 	"context"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 )
 
 // Observe records the positions of groups and the offsets of all partitions at intervals, until ctx

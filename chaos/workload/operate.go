@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
 )
 
 // An adminRequest is an operator's request and its scheduled time.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 	"odradek/linearizability/history"
 )
 

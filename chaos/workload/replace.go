@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 	"odradek/linearizability/history"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/clamp"
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/clamp"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
 )
 
 // Setup creates the topics, sets the quotas and configures the groups. It retries until ctx is done,

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 	"odradek/linearizability/history"
 )
 

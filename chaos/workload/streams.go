@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // streamThread is one incarnation of a thread of a Kafka Streams application (KIP-1071). It has one

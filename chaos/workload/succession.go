@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/passing"
 	"odradek/chaos"
-	"odradek/internal/base/passing"
 	"odradek/linearizability/history"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"odradek/broker/base/pause"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/harness/extreme"
+	"odradek/chaos/extreme"
 )
 
 // TenantUser is the second tenant's user on the guest listener.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net"
 
-	"odradek/internal/harness/extreme"
+	"odradek/chaos/extreme"
 )
 
 // leakTimeout limits one round on one node.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/protocol/changes"
 )
 
 // undo repeatedly writes to the topic, deletes it and restores it, sometimes by way of another name.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/fetchrpc"
 	"odradek/chaos"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/fetchrpc"
 	"odradek/linearizability/history"
 )
 

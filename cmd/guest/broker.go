@@ -15,14 +15,14 @@ import (
 	"time"
 
 	"odradek/broker"
+	"odradek/broker/base/aging"
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/buggify"
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/invariant"
 	"odradek/sim/guest"
 )
 

@@ -18,10 +18,10 @@ import (
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/guestenv"
+	"odradek/chaos/clients"
+	"odradek/chaos/extreme"
 	"odradek/chaos/migrate"
 	"odradek/chaos/workload"
-	"odradek/internal/harness/clients"
-	"odradek/internal/harness/extreme"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 )

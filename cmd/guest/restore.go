@@ -16,12 +16,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/tier/backup"
+	"odradek/broker/tier/restore"
+	"odradek/broker/tier/store"
 	"odradek/chaos"
 	"odradek/chaos/workload"
-	"odradek/internal/base/pause"
-	"odradek/internal/tier/backup"
-	"odradek/internal/tier/restore"
-	"odradek/internal/tier/store"
 	"odradek/sim/guest"
 )
 

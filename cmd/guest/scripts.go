@@ -10,10 +10,10 @@ import (
 	"net"
 	"os"
 
-	"odradek/broker/api/vectors"
 	"odradek/broker/env"
 	"odradek/chaos"
 	"odradek/sim/guest"
+	"odradek/sim/vectors"
 )
 
 // runScripts runs the client or the broker for a part of the scripted requests.

@@ -12,9 +12,9 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/internal/harness/simstore"
-	"odradek/internal/tier/store"
+	"odradek/broker/tier/store"
 	"odradek/sim/guest"
+	"odradek/sim/simstore"
 )
 
 // serveStore runs the object store until standard input is closed.

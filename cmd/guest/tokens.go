@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"strings"
 
+	"odradek/broker/base/strset"
 	"odradek/broker/config"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
-	"odradek/internal/base/strset"
 )
 
 // unsignedTokens accepts every token of the form USER:GROUP,GROUP. A simulation has no identity

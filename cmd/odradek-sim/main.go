@@ -9,9 +9,9 @@ import (
 	"os/signal"
 	"syscall"
 
-	"odradek/internal/cli/cmdutil"
-	"odradek/internal/cli/remote"
-	"odradek/internal/cli/simulator"
+	"odradek/cmd/internal/cli/cmdutil"
+	"odradek/cmd/internal/cli/remote"
+	"odradek/cmd/internal/cli/simulator"
 )
 
 func main() {

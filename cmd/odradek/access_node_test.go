@@ -20,16 +20,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/osenv"
+	"odradek/broker/protocol/fetchrpc"
 	"odradek/broker/secure"
 	"odradek/broker/secure/tlsnet"
 	"odradek/broker/secure/tlstest"
 	"odradek/broker/wire"
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/fetchrpc"
 )
 
 // The topic "vault" has one record and one schema, and both contain the word classified.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"odradek/internal/cli/server"
+	"odradek/cmd/internal/cli/server"
 	"odradek/internal/node/web"
 	"odradek/internal/registry/rest"
 )

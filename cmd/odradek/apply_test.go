@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"odradek/broker/brokertest"
+	"odradek/chaos/apps/simregistry"
+	"odradek/cmd/internal/cli/clitest"
 	"odradek/internal/admin/desired"
-	"odradek/internal/cli/clitest"
-	"odradek/internal/harness/apps/simregistry"
 )
 
 // A site is a cluster with an authorizer and a schema registry, and a directory for input files.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/ports"
+	"odradek/broker/base/ports"
 )
 
 // Committed offsets survive a killed or stopped coordinator, and the benchmark reports the time

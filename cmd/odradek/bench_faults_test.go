@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"odradek/bench"
-	"odradek/internal/base/ports"
+	"odradek/broker/base/ports"
 )
 
 // A cluster loses no records under any kind of fault, and the result lists the faults and the

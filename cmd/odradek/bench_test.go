@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"odradek/bench/compare"
-	"odradek/internal/base/ports"
+	"odradek/broker/base/ports"
 )
 
 func TestBenchPrintsResultsAndRejectsBadFlags(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
 )
 
 const appSecond = chaos.Duration(time.Second)

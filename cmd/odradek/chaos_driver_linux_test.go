@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/harness/driver"
+	"odradek/chaos/driver"
 )
 
 const exampleDriver = "../../examples/driver"

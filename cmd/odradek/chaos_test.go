@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/ports"
 	"odradek/chaos"
-	"odradek/internal/base/ports"
 )
 
 // Two concurrent runs with every kind of client pass on a healthy cluster. They delete their own

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
 )
 
 func writeTemp(t *testing.T, content string) string {

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"odradek/internal/base/ports"
+	"odradek/broker/base/ports"
 	"odradek/internal/node/web/webtest"
 )
 

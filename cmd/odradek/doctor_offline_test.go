@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
 )
 
 var offlineAdvice = regexp.MustCompile(`(?m)partition is offline.*?: ((?:echo|odradek) .*)\.$`)

@@ -22,12 +22,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/cmd/internal/cli/cmdutil"
+	"odradek/cmd/internal/cli/remote"
 	"odradek/internal/admin/operate"
 	"odradek/internal/admin/readonly"
-	"odradek/internal/base/testutil"
-	"odradek/internal/cli/cmdutil"
-	"odradek/internal/cli/remote"
 )
 
 // dryRuns has a row for every command with --dry-run, --yes or --execute. Each line would change
@@ -115,7 +115,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	data := t.TempDir()
 	startServer(t, "--data", data, "--listen", "127.0.0.1:0").stop(t)
 	store := t.TempDir()
-	if err := os.CopyFS(store, os.DirFS("../../internal/tier/restore/testdata/bucket-1")); err != nil {
+	if err := os.CopyFS(store, os.DirFS("../../broker/tier/restore/testdata/bucket-1")); err != nil {
 		t.Fatal(err)
 	}
 	names := strings.NewReplacer("DATA", data, "STORE", store, "MAIN", current.Bootstrap()[0], "OLD", old.Bootstrap()[0], "DESIRED", writeTemp(t, "topics: {new: {}}"),

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/broker/brokertest"
-	"odradek/internal/cli/grammar"
+	"odradek/cmd/internal/cli/grammar"
 )
 
 // A probe is a valid command line, to which the test adds each other flag of its command.

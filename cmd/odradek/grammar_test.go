@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/testutil"
 )
 
 func TestSpellingsAreEquivalent(t *testing.T) {
@@ -70,7 +70,7 @@ func TestHelpGroupsEveryCommandByTask(t *testing.T) {
 	}
 	for _, c := range root().Commands() {
 		if c.IsAvailableCommand() && !strings.Contains(tasks, " "+c.Name()+",") && !strings.Contains(tasks, " "+c.Name()+"\n") {
-			t.Errorf("%s needs a task in internal/cli/tasks.go", c.CommandPath())
+			t.Errorf("%s needs a task in cmd/internal/cli/tasks.go", c.CommandPath())
 		}
 	}
 }

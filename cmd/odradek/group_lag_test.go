@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/testutil"
 	"odradek/internal/node/web/webtest"
 )
 

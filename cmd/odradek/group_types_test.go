@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/testutil"
 	"odradek/internal/node/web/webtest"
 )
 

@@ -3,7 +3,7 @@
 
 // Command odradek is the project's main program: the broker, local clusters, command-line clients
 // like Kafka's console tools, the simulator, the history checker and the benchmarks. Package
-// odradek/internal/cli implements the commands.
+// odradek/cmd/internal/cli implements the commands.
 //
 // Exit codes: 0 success or pass, 1 a violation was found or a check failed, 2 the command could not
 // run, 3 the outcome is unknown.
@@ -17,8 +17,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"odradek/internal/cli"
-	"odradek/internal/cli/cmdutil"
+	"odradek/cmd/internal/cli"
+	"odradek/cmd/internal/cli/cmdutil"
 )
 
 func main() {

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 // compatibilityPage returns docs/compatibility.md with its generated parts replaced.

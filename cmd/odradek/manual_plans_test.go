@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
 	"odradek/chaos/proc"
-	"odradek/internal/base/testutil"
 )
 
 const plansIntroduction = `# Plans

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"odradek/broker/config"
-	"odradek/internal/cli/manpage"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/cmd/internal/cli/manpage"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the generated pages of docs/")

@@ -15,13 +15,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
-	"odradek/internal/cli"
+	"odradek/broker/protocol/permission"
+	"odradek/broker/tier/store/dirstore"
+	"odradek/cmd/internal/cli"
 	"odradek/internal/mirror"
-	"odradek/internal/protocol/permission"
-	"odradek/internal/tier/store/dirstore"
 )
 
 // permissionCase is a command with the permissions that the manual lists for it.

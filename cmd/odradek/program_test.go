@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/cli/remote"
+	"odradek/cmd/internal/cli/remote"
 )
 
 // asProgram is an environment variable that makes the test binary run main, so that tests can start

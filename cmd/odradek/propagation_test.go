@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
-	"odradek/internal/cli/remote"
+	"odradek/cmd/internal/cli/remote"
 )
 
 // When an ACL or user command returns, the change is in effect even on a broker that is slow to

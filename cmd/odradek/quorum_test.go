@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/ports"
+	"odradek/broker/base/ports"
 )
 
 // Voters can be removed, added and replaced, and repeating a change succeeds, as it must after an

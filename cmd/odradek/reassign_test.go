@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
 )
 
 // A topic is moved with a throttle, and rolled back with the assignment that --execute printed.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/ports"
-	"odradek/internal/cli/remote"
+	"odradek/broker/base/ports"
+	"odradek/cmd/internal/cli/remote"
 )
 
 var (

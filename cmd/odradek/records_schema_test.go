@@ -13,8 +13,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady" // makes rapid deterministic
 	"odradek/broker/brokertest"
-	_ "odradek/internal/base/steady" // makes rapid deterministic
 )
 
 func TestProduceAndConsumeWithSchemas(t *testing.T) {

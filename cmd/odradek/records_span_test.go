@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/recordtext/recordtest"
-	"odradek/internal/base/testutil"
 )
 
 // wantValues runs consume with each of the flags, and compares the printed values, joined.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 )
 
 // Commands wait for a cluster that is not ready, report why, and finally fail with an error that

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
 )
 
 // drill plays one section of docs/recovery.md on a cluster of three real processes. The section's

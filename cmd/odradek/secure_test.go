@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/ports"
 	"odradek/broker/secure/tlstest"
-	"odradek/internal/base/ports"
-	"odradek/internal/cli/remote"
+	"odradek/cmd/internal/cli/remote"
 )
 
 // startSecureCluster starts a secured cluster of one node, and returns its address and the

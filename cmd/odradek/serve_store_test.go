@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/store/s3store/s3test"
+	"odradek/broker/base/testutil"
+	"odradek/broker/tier/store/s3store/s3test"
 )
 
 // startWithStore starts a node that uploads and deletes local segments without delay.

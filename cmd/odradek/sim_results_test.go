@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/cli/clitest"
+	"odradek/cmd/internal/cli/clitest"
 	"odradek/sim"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"odradek/broker/brokertest"
-	"odradek/internal/cli"
+	"odradek/cmd/internal/cli"
 )
 
 // lockedBuffer is safe for concurrent use, like the standard streams. A command reports a slow broker

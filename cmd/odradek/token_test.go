@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/cli/remote"
+	"odradek/cmd/internal/cli/remote"
 )
 
 // TestOAuthBearer connects with a token from a file, and with one issued for client credentials.

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/ports"
-	"odradek/internal/base/testutil"
-	"odradek/internal/cli/remote"
+	"odradek/broker/base/ports"
+	"odradek/broker/base/testutil"
+	"odradek/cmd/internal/cli/remote"
 )
 
 // tourStep matches indented commands after a paragraph, and the output that the page shows for them.

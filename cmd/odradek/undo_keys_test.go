@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
 )
 
 // keyedWrite is one record for each of some keys, from a producer that assumes a number of partitions.

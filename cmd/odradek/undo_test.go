@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 func TestUndoCommand(t *testing.T) {

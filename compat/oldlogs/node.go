@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // node is an odradek process.

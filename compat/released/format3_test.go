@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/backup"
-	"odradek/internal/tier/restore"
-	"odradek/internal/tier/store"
-	"odradek/internal/tier/store/open"
+	"odradek/broker/base/testutil"
+	"odradek/broker/tier/backup"
+	"odradek/broker/tier/restore"
+	"odradek/broker/tier/store"
+	"odradek/broker/tier/store/open"
 )
 
 // This file writes and tests what format 3 stores in addition to format 2: an object store.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/changes"
 )
 
 // This file writes and tests what format 6 adds: the history of changes, a protected topic, and a

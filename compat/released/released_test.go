@@ -19,9 +19,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"odradek/broker"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/osenv"
-	"odradek/internal/base/testutil"
 )
 
 // releases lists the releases that have data in testdata. The package comment describes them.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/fetchrpc"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/fetchrpc"
 )
 
 // valueBytes makes two records fit into a segment of the smallest size that Kafka allows.

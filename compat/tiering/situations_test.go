@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 type situation struct {

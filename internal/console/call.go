@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker"
-	"odradek/internal/base/passing"
+	"odradek/broker/base/passing"
 	"odradek/internal/node/web"
 )
 

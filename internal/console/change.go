@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/base/passing"
+	"odradek/broker/base/passing"
 )
 
 // change is a modification that a user has requested. It is previewed first, and applied when the

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 func TestClientsNeedAPermissionOnTheCluster(t *testing.T) {

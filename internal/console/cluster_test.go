@@ -16,10 +16,10 @@ import (
 
 	"odradek/broker"
 	"odradek/broker/acl"
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/doctor"
-	"odradek/internal/base/testutil"
-	"odradek/internal/console/browse"
 	"odradek/internal/node/web"
 	"odradek/internal/node/web/webtest"
 	"odradek/internal/registry"

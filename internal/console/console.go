@@ -34,10 +34,10 @@ import (
 
 	"odradek/broker"
 	"odradek/broker/acl"
+	"odradek/broker/base/fair"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/internal/admin/doctor"
-	"odradek/internal/base/fair"
 	"odradek/internal/node/web"
 	"odradek/reports"
 )

@@ -19,7 +19,7 @@ import (
 	"odradek/broker/brokertest"
 	"odradek/broker/env/osenv"
 	"odradek/broker/metadata"
-	"odradek/internal/console/browse"
+	"odradek/internal/admin/browse"
 	"odradek/internal/node/web/webtest"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/deadletters"
-	"odradek/internal/console/browse"
 )
 
 // receiptsMax limits the memory with which a request recognizes letters that were already sent.

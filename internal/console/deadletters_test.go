@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/deadletters"
-	"odradek/internal/base/testutil"
 )
 
 func TestDeadLettersNeedTheUsersPermissions(t *testing.T) {

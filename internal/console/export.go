@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"time"
 
-	"odradek/internal/console/browse"
+	"odradek/internal/admin/browse"
 )
 
 // exportsMax is how many exports the process serves at a time.

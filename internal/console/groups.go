@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/quote"
 	"odradek/internal/admin/groups"
 	"odradek/internal/admin/skip"
-	"odradek/internal/base/quote"
 )
 
 // groupRow is a group in the list.

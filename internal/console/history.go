@@ -1,6 +1,6 @@
 package console
 
-import changelog "odradek/internal/protocol/changes"
+import changelog "odradek/broker/protocol/changes"
 
 // historyRow is a change with its values as text.
 type historyRow struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	changelog "odradek/internal/protocol/changes"
+	changelog "odradek/broker/protocol/changes"
 )
 
 func TestHistoryAndUndoRespectACLs(t *testing.T) {

@@ -20,12 +20,12 @@ import (
 	"golang.org/x/oauth2"
 
 	"odradek/broker"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/osenv"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/secure/oauth"
-	"odradek/internal/base/testutil"
 	"odradek/internal/node/web"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/recordsize"
+	"odradek/broker/protocol/rejection"
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/serde"
-	"odradek/internal/console/browse"
-	"odradek/internal/protocol/recordsize"
-	"odradek/internal/protocol/rejection"
 )
 
 // formData is a key or value as the user entered it.

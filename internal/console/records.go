@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/serde"
-	"odradek/internal/console/browse"
 )
 
 // lineMax is the number of bytes of a key or value that are shown in the record list. textMax is

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"odradek/broker/brokertest"
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/recordtext"
-	"odradek/internal/console/browse"
 )
 
 func exportPath(t *testing.T, asked search) string {

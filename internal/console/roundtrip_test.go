@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady" // makes rapid deterministic
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/recordtext"
 	"odradek/internal/admin/recordtext/recordtest"
-	_ "odradek/internal/base/steady" // makes rapid deterministic
 )
 
 func TestCopyAndExportPreserveRecords(t *testing.T) {

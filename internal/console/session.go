@@ -17,14 +17,14 @@ import (
 
 	"odradek/broker"
 	"odradek/broker/acl"
+	"odradek/broker/base/pause"
+	"odradek/broker/base/strset"
 	"odradek/broker/config"
 	"odradek/broker/env"
+	changelog "odradek/broker/protocol/changes"
 	"odradek/broker/secure"
 	"odradek/internal/admin/readonly"
-	"odradek/internal/base/pause"
-	"odradek/internal/base/strset"
 	"odradek/internal/node/web"
-	changelog "odradek/internal/protocol/changes"
 )
 
 // session is a logged-in user with dedicated Kafka clients.

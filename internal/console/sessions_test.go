@@ -14,9 +14,9 @@ import (
 
 	"odradek/broker"
 	"odradek/broker/acl"
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 	"odradek/internal/node/web"
 )
 

@@ -3,8 +3,8 @@ package console
 import (
 	"math"
 
+	"odradek/broker/base/fair"
 	"odradek/broker/server"
-	"odradek/internal/base/fair"
 )
 
 // readsMax limits the GET requests of one user that a node handles at a time. Each can hold a

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/pause"
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/serde"
-	"odradek/internal/base/pause"
-	"odradek/internal/console/browse"
 )
 
 // startingPause is the interval between requests to a registry that is still starting.

@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"odradek/broker/acl"
+	_ "odradek/broker/base/steady"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 var (

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
 	"odradek/broker/config"
-	"odradek/internal/base/passing"
 	"odradek/internal/mirror/stall"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/passing"
 	"odradek/internal/mirror/follow"
 )
 

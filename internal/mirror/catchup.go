@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
-	"odradek/internal/base/pause"
 	"odradek/internal/mirror/follow"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
 	"odradek/broker/config"
+	"odradek/broker/protocol/paging"
 	"odradek/internal/admin/topicinfo"
-	"odradek/internal/base/passing"
 	"odradek/internal/mirror/stall"
-	"odradek/internal/protocol/paging"
 )
 
 const (

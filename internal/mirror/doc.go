@@ -19,7 +19,7 @@
 // # Mirror topics
 //
 // On odradek, a topic with mirror.source accepts only Produce requests with a tagged field
-// (internal/protocol/placed), and appends their batches at the source's offsets. Each request
+// (broker/protocol/placed), and appends their batches at the source's offsets. Each request
 // states the expected log end offset, so neither a retry nor an election can duplicate or skip a
 // record. Replication, transactions and recovery work as for any topic, because their state is
 // derived from the batches. The source's producer IDs are remapped, because the target assigns the

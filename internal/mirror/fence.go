@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/placed"
+	"odradek/broker/protocol/placed"
 )
 
 // fence is the method by which a switch keeps producers from writing to the source.

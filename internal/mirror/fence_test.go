@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
 	"odradek/internal/mirror"
 )
 

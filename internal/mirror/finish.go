@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/stall"
 )

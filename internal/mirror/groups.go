@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/quote"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/quote"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/stall"
 )

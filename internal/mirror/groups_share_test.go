@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/testutil"
 	"odradek/internal/mirror"
 )
 

@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
+	"odradek/broker/protocol/paging"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/stall"
-	"odradek/internal/protocol/paging"
 )
 
 // A switch inspects clusters with the raw protocol requests in this file. It can't use kadm, which

@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/passing"
 	"odradek/broker/config"
-	"odradek/internal/base/passing"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/recordsize"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/store"
 	"odradek/internal/mirror/transact"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/recordsize"
 )
 
 // Options configure a Link.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/protocol/permission"
 	"odradek/internal/admin/groups"
-	"odradek/internal/protocol/permission"
 )
 
 // ReportMissingPermissions passes the permissions that the users lack for the selected topics and groups

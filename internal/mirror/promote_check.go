@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/preflight"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/testutil"
 	"odradek/internal/mirror"
 )
 

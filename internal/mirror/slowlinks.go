@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/silence"
+	"odradek/broker/base/silence"
 )
 
 // forSlowLinks returns the options, changed so that a request times out only while no data

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 	"odradek/internal/mirror"
 )
 

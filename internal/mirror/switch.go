@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // A switch is a transaction across two clusters. Its log is a journal topic on the source.

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
 	"odradek/broker/record"
 	"odradek/internal/admin/groups"
-	"odradek/internal/base/pause"
 	"odradek/internal/mirror/follow"
 	"odradek/internal/mirror/transact"
 )

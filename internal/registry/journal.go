@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/broadcast"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/fetchrpc"
+	"odradek/broker/base/broadcast"
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/fetchrpc"
 	"odradek/internal/registry/store"
 )
 

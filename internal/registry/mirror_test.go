@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 	"odradek/internal/registry/store"
 )
 

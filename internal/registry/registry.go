@@ -64,7 +64,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 	"odradek/internal/registry/schema"
 	"odradek/internal/registry/schema/avro"
 	"odradek/internal/registry/schema/jsonschema"

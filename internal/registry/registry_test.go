@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 	"odradek/internal/registry/store"
 )
 

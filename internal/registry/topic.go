@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 	"odradek/internal/registry/store"
 )
 

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/record"
-	"odradek/internal/base/pause"
 	"odradek/internal/registry/store"
 )
 

@@ -9,13 +9,13 @@ import (
 // sharedCLI lists the packages that every command family may import, each with the ones that it
 // may import itself.
 var sharedCLI = map[string][]string{
-	"internal/cli/cmdutil":    {},
-	"internal/cli/remote":     {"internal/cli/cmdutil"},
-	"internal/cli/storeflags": {"internal/cli/cmdutil"},
-	"internal/cli/clitest":    {},
+	"cmd/internal/cli/cmdutil":    {},
+	"cmd/internal/cli/remote":     {"cmd/internal/cli/cmdutil"},
+	"cmd/internal/cli/storeflags": {"cmd/internal/cli/cmdutil"},
+	"cmd/internal/cli/clitest":    {},
 }
 
-// Command families are connected only by internal/cli, and only cmd/odradek imports that.
+// Command families are connected only by cmd/internal/cli, and only cmd/odradek imports that.
 func TestCommandFamiliesAreIndependent(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -32,24 +32,24 @@ func mayImportCLI(s source, target string) bool {
 	permitted, isShared := sharedCLI[s.pkg]
 	switch {
 	case s.pkg == "cmd/odradek" && !s.isTest:
-		return target == "internal/cli" || target == "internal/cli/cmdutil"
+		return target == "cmd/internal/cli" || target == "cmd/internal/cli/cmdutil"
 	case s.pkg == "cmd/odradek-sim":
-		return target == "internal/cli/simulator" || targetIsShared
-	case !within(target, "internal/cli"):
+		return target == "cmd/internal/cli/simulator" || targetIsShared
+	case !within(target, "cmd/internal/cli"):
 		return true
-	case target == "internal/cli/clitest":
+	case target == "cmd/internal/cli/clitest":
 		return s.isTest
-	case s.pkg == "cmd/odradek", s.pkg == "internal/cli":
+	case s.pkg == "cmd/odradek", s.pkg == "cmd/internal/cli":
 		return true
 	case isShared:
 		return slices.Contains(permitted, target)
 	}
-	return within(s.pkg, "internal/cli") && targetIsShared
+	return within(s.pkg, "cmd/internal/cli") && targetIsShared
 }
 
 // compose-go must stay out of the guest and of odradek-sim, so each of these has a single importer.
 func TestOnlyTheImportCommandDependsOnCompose(t *testing.T) {
-	importers := map[string]string{"github.com/compose-spec": "internal/simtools/compose", "odradek/internal/simtools/compose": "internal/cli/containers"}
+	importers := map[string]string{"github.com/compose-spec": "sim/compose", "odradek/sim/compose": "cmd/internal/cli/containers"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
 			for target, importer := range importers {

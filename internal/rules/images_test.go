@@ -31,7 +31,7 @@ func TestProductCodeUsesIndexedImages(t *testing.T) {
 	}
 	t.Parallel()
 	mode := packages.NeedName | packages.NeedTypes | packages.NeedSyntax | packages.NeedTypesInfo
-	loaded, err := packages.Load(&packages.Config{Mode: mode, Dir: filepath.Join("..", "..")}, "./broker/...", "./internal/...", "./cmd/odradek")
+	loaded, err := packages.Load(&packages.Config{Mode: mode, Dir: filepath.Join("..", "..")}, "./broker/...", "./internal/...", "./cmd/internal/...", "./cmd/odradek")
 	if err != nil || packages.PrintErrors(loaded) > 0 {
 		t.Fatalf("the packages did not load: %v", err)
 	}

@@ -39,7 +39,7 @@ func TestPrivateNumbersAreListed(t *testing.T) {
 		listed[row[2]], _ = strconv.ParseInt(row[1], 0, 64) // a malformed number matches no constant
 	}
 	for _, s := range sources(t) {
-		if s.isTest || !within(s.pkg, "broker") && !within(s.pkg, "internal/protocol") {
+		if s.isTest || !within(s.pkg, "broker") {
 			continue
 		}
 		for node := range ast.Preorder(s.ast) {

@@ -26,8 +26,8 @@ var forbidden = map[string]func(name string) bool{
 // TestGuestCodeDoesIOOnlyThroughEnv checks all code that runs inside a guest, except broker/env.
 func TestGuestCodeDoesIOOnlyThroughEnv(t *testing.T) {
 	for _, s := range sources(t) {
-		inGuest := within(s.pkg, "broker") || within(s.pkg, "cmd/guest") || within(s.pkg, "chaos/workload") || within(s.pkg, "chaos/migrate")
-		if s.isTest || !inGuest || within(s.pkg, "broker/env") || isNative(s.pkg) {
+		// Only commands call textfile.ReadFile, and only tests lease ports.
+		if !inGuest(s) || within(s.pkg, "broker/env", "broker/base/textfile", "broker/base/ports") {
 			continue
 		}
 		ast.Inspect(s.ast, func(node ast.Node) bool {
@@ -50,28 +50,31 @@ func TestGuestCodeDoesIOOnlyThroughEnv(t *testing.T) {
 // nativeOnly lists packages that would make every simulation larger and slower.
 var nativeOnly = []string{
 	"crypto/tls", "crypto/x509", "github.com/pavlo-v-chernykh/keystore-go", "github.com/youmark/pkcs8", "software.sslmate.com/src/go-pkcs12",
-	"net/http", "github.com/golang-jwt/jwt", "github.com/MicahParks/jwkset", "github.com/coreos/go-oidc", "golang.org/x/oauth2", "odradek/broker/secure/tlsnet", "odradek/broker/secure/oauth",
-	"github.com/prometheus", "odradek/broker/metrics/exporter", "odradek/internal/node/web", "odradek/internal/registry", "odradek/internal/console",
-	"github.com/minio", "odradek/internal/tier/store/open", "odradek/internal/tier/store/s3store", "odradek/internal/tier/store/dirstore",
+	"net/http", "github.com/golang-jwt/jwt", "github.com/MicahParks/jwkset", "github.com/coreos/go-oidc", "golang.org/x/oauth2",
+	"github.com/prometheus", "odradek/internal/node/web", "odradek/internal/registry", "odradek/internal/console", "github.com/minio",
 }
 
-// isNative reports whether a broker package is used only outside simulations.
-func isNative(pkg string) bool {
-	return pkg == "broker/secure/tlsnet" || pkg == "broker/secure/oauth" || pkg == "broker/secure/tlstest" || pkg == "broker/metrics/exporter"
+// nativeBroker lists the broker's packages that are used only outside simulations.
+var nativeBroker = []string{
+	"broker/secure/tlsnet", "broker/secure/oauth", "broker/secure/tlstest", "broker/metrics/exporter",
+	"broker/base/authority", "broker/base/certchain", "broker/base/junit", "broker/base/yamlfile",
+	"broker/tier/store/amazon", "broker/tier/store/dirstore", "broker/tier/store/open", "broker/tier/store/s3store",
+}
+
+// inGuest reports whether a file is part of the broker or of the clients that run in a simulation.
+func inGuest(s source) bool {
+	return !s.isTest && within(s.pkg, "broker", "cmd/guest", "chaos/workload", "chaos/migrate") && !within(s.pkg, nativeBroker...)
 }
 
 // Guest code receives encryption and similar features through broker.Options, or runs without them.
 func TestGuestCodeImportsNoNativePackages(t *testing.T) {
 	for _, s := range sources(t) {
-		inGuest := within(s.pkg, "broker") || within(s.pkg, "cmd/guest") || within(s.pkg, "chaos/workload") || within(s.pkg, "chaos/migrate")
-		if s.isTest || !inGuest || isNative(s.pkg) {
+		if !inGuest(s) {
 			continue
 		}
 		for _, path := range s.imports() {
-			for _, native := range nativeOnly {
-				if within(path, native) {
-					t.Errorf("%s imports %s, which must not be linked into a simulation", s.path, path)
-				}
+			if within(path, nativeOnly...) || within(strings.TrimPrefix(path, "odradek/"), nativeBroker...) {
+				t.Errorf("%s imports %s, which must not be linked into a simulation", s.path, path)
 			}
 		}
 	}

@@ -10,11 +10,11 @@ func TestPropertyTestsUseFixedSeeds(t *testing.T) {
 	draws, steady := map[string]bool{}, map[string]bool{}
 	for _, s := range sources(t) {
 		draws[s.pkg] = draws[s.pkg] || s.isTest && slices.Contains(s.imports(), "pgregory.net/rapid")
-		steady[s.pkg] = steady[s.pkg] || s.isTest && slices.Contains(s.imports(), "odradek/internal/base/steady")
+		steady[s.pkg] = steady[s.pkg] || s.isTest && slices.Contains(s.imports(), "odradek/broker/base/steady")
 	}
 	for pkg := range draws {
 		if draws[pkg] && !steady[pkg] {
-			t.Errorf("the tests of %s use rapid but do not import odradek/internal/base/steady, which fixes the seed", pkg)
+			t.Errorf("the tests of %s use rapid but do not import odradek/broker/base/steady, which fixes the seed", pkg)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"
 	"odradek/linearizability/verdict"

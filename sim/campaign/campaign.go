@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim/result"
 )
 
 // Campaign is a range of seeds and how to run them.

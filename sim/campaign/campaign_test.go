@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim/result"
 )
 
 // failed is a simulation with a violation, and errNone is the error of one that could not be

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker/base/aging"
 	"odradek/chaos"
-	"odradek/internal/base/aging"
-	"odradek/sim/result"
+	"odradek/chaos/result"
 )
 
 // Missed lists the required probes that no simulation reached. It is empty for a campaign of fewer

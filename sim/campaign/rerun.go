@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"odradek/chaos"
-	"odradek/sim/result"
+	"odradek/chaos/result"
 	"odradek/sim/trace"
 )
 

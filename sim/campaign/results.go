@@ -9,10 +9,10 @@ import (
 	"io"
 	"slices"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim/app"
-	"odradek/sim/result"
 )
 
 // A Record is the result of one simulation, as a line of a results file.

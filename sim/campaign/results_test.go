@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim/result"
 )
 
 // Results round-trip. A truncated line is ignored, and a malformed one is an error.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // Absent checks that a node that is down loses its partitions: once its session has expired,

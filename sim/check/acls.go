@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/chaos/workload"
-	"odradek/sim/result"
 )
 
 // Rights compares the brokers' authorization decisions for an unprivileged user with the ACLs that

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 )
 
 // emptyNodes lists the nodes without replicas in a cluster that balances itself. Manual

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // Calm tracks how long the cluster has been free of faults. Checks with a time limit count only

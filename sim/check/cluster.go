@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // A Reporter receives the violations that checks find.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 )
 

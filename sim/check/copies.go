@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
 	"odradek/sim/netsim"
-	"odradek/sim/result"
 )
 
 // Copies checks that the machines of a chaos.CopyCluster fault connect only to each other.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // Duplicates checks processes that have the ID of another node: clones, and hung processes that

@@ -3,11 +3,11 @@ package check
 import (
 	"slices"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
-	"odradek/sim/result"
 )
 
 // eligible checks the rule of KIP-966 for unclean shutdowns: a node that may have lost unsynced

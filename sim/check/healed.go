@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/oracle"
 	"odradek/chaos/workload"
-	"odradek/internal/harness/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
-	"odradek/internal/harness/outage"
+	"odradek/chaos/oracle"
+	"odradek/chaos/outage"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
-	"odradek/sim/result"
 )
 
 // Offices checks leadership stability in plans with only mild faults (chaos.Plan.Gentle). Disks are

@@ -3,9 +3,9 @@ package check
 import (
 	"fmt"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
-	"odradek/sim/result"
 )
 
 // Listeners checks clusters that have separate listeners for clients and for brokers: each side

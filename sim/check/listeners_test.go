@@ -3,8 +3,8 @@ package check
 import (
 	"testing"
 
+	"odradek/chaos/result"
 	"odradek/sim/netsim"
-	"odradek/sim/result"
 )
 
 // Clients must use the client listener, and nodes the other one. Responses and the controller

@@ -8,8 +8,8 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/migrate"
+	"odradek/chaos/result"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // Migration checks the guarantees of `odradek mirror switch`, using the reports of the client that

@@ -7,7 +7,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/migrate"
-	"odradek/sim/result"
+	"odradek/chaos/result"
 )
 
 type violationKinds []string

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/disksim"
 	"odradek/sim/guest"
-	"odradek/sim/result"
 )
 
 // isLog reports whether a directory contains a segment, a checkpoint or partition.metadata. Brokers

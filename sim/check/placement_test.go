@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/oracle"
+	"odradek/broker/base/testutil"
+	"odradek/chaos/oracle"
 	"odradek/sim/disksim"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/disksim"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // Processes checks how the brokers' processes exit, and how much they log.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/disksim"
 	"odradek/sim/guest"
-	"odradek/sim/result"
 )
 
 // The directories of a voter's metadata log, relative to a log directory. Package

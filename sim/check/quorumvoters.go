@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/disksim"
-	"odradek/sim/result"
 )
 
 // compareReplicas compares the logs of each partition's replicas, after the cluster has healed and

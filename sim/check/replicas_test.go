@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/disksim"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // diskWith is a disk with the files of a partition's directory.

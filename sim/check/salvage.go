@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker/tier/format"
 	"odradek/chaos"
-	"odradek/internal/tier/format"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"odradek/internal/tier/format"
+	"odradek/broker/tier/format"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 )

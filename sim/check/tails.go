@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 )
 

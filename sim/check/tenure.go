@@ -1,8 +1,8 @@
 package check
 
 import (
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
-	"odradek/sim/result"
 )
 
 // ReportedEpoch returns the partition epoch that a node has reported last.

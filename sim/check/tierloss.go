@@ -3,8 +3,8 @@ package check
 import (
 	"slices"
 
+	"odradek/broker/tier/format"
 	"odradek/chaos"
-	"odradek/internal/tier/format"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )

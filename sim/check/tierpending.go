@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/tier/format"
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
-	"odradek/internal/tier/format"
+	"odradek/chaos/oracle"
 	"odradek/sim/host"
 )
 

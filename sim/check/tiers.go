@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"odradek/broker/tier/format"
+	"odradek/broker/tier/store"
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
-	"odradek/internal/tier/format"
-	"odradek/internal/tier/store"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"odradek/broker/base/testutil"
+	"odradek/broker/tier/format"
+	"odradek/broker/tier/store"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/tier/format"
-	"odradek/internal/tier/store"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"

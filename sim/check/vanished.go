@@ -3,9 +3,9 @@ package check
 import (
 	"slices"
 
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // A vanishedLog is a replica's log that was deleted while its node was down.

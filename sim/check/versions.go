@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
 	"odradek/sim/requests"
-	"odradek/sim/result"
 )
 
 // Versions checks clusters whose brokers run different builds: no broker may be sent a request that

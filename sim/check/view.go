@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
-	"odradek/sim/result"
 )
 
 // View collects the metadata that brokers report, and checks that it is consistent. All brokers

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/guest"
 	"odradek/sim/host"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 	"odradek/linearizability/history"
 	"odradek/sim/disksim"
 )

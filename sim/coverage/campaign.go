@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sync"
 
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // Run collects the blocks that the brokers of one simulation reach.

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim/clock"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // countingGuest is testdata/killed, built with counters.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 	"odradek/sim/disksim"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 	"odradek/sim/clock"
 	"odradek/sim/disksim"
 	"odradek/sim/netsim"

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 	"odradek/sim/disksim"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"odradek/chaos"
-	"odradek/internal/harness/clients"
+	"odradek/chaos/clients"
 	"odradek/sim/host"
 )
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/check"
 	"odradek/sim/disksim"
 	"odradek/sim/host"
-	"odradek/sim/result"
 )
 
 // planted is a file that a fault has put into a log directory. The broker does not own it, and must

@@ -3,7 +3,7 @@ package faults
 import (
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 	"odradek/sim/disksim"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"odradek/chaos"
-	"odradek/internal/harness/simstore"
 	"odradek/sim/host"
+	"odradek/sim/simstore"
 )
 
 // SetStore implements chaos.ObjectStores. An outage blocks links; the store's process injects the

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 	"odradek/sim/disksim"
 	"odradek/sim/host"
 	"odradek/sim/netsim"

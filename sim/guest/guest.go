@@ -8,7 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"odradek/internal/harness/clients"
+	"odradek/chaos/clients"
 )
 
 // The roles that only a guest can have.

@@ -11,7 +11,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 // A module's machine code must give the same results as wazero's interpreter, which sim/engine does

@@ -18,7 +18,7 @@ const exempt = "watchdog.go"
 
 // rounding lists the packages that may use floating point. They convert a plan's fractions and
 // factors to integers, with one multiplication each, or compute only after the run.
-var rounding = []string{"odradek/sim", "odradek/sim/result", "odradek/sim/faults"}
+var rounding = []string{"odradek/sim", "odradek/chaos/result", "odradek/sim/faults"}
 
 // wallMark ends a line that may read the wall clock, because it only measures a run's duration.
 const wallMark = "//wall"
@@ -29,7 +29,7 @@ func TestHostHasNoNondeterminism(t *testing.T) {
 	loaded, err := packages.Load(&packages.Config{
 		Mode: packages.NeedName | packages.NeedFiles | packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesInfo | packages.NeedImports,
 	}, "odradek/sim/clock", "odradek/sim/trace", "odradek/sim/netsim", "odradek/sim/disksim", "odradek/sim/host",
-		"odradek/sim", "odradek/sim/guest", "odradek/sim/result", "odradek/sim/check", "odradek/sim/faults")
+		"odradek/sim", "odradek/sim/guest", "odradek/chaos/result", "odradek/sim/check", "odradek/sim/faults")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/harness/goroutines"
+	"odradek/sim/goroutines"
 )
 
 // Goroutines returns the goroutine stacks of the node's process. It does not affect the simulation.

@@ -11,7 +11,7 @@ const assertionKind = "assertion"
 
 // assertionsOff makes a broker ignore the violations of its invariants.
 var assertionsOff = []edits.Edit{
-	returnNil("internal/base/invariant/invariant.go", "func Violated(name, format string, args ...any) error {\n"),
+	returnNil("broker/base/invariant/invariant.go", "func Violated(name, format string, args ...any) error {\n"),
 	returnNil("broker/commitlog/directory.go", "func (d *directory) violated(name, format string, args ...any) error {\n"),
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // The classes of random mutants.

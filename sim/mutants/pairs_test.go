@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim/regressions"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"odradek/internal/base/binomial"
+	"odradek/broker/base/binomial"
 	"odradek/sim/mutants/internal/mutate"
 )
 

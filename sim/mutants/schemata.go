@@ -51,8 +51,9 @@ func newSchemata(root string) *schemata {
 // source file that does not parse.
 func (s *schemata) add(m Mutant) (bool, error) {
 	elsewhere := func(e edits.Edit) bool {
-		inTier := strings.HasPrefix(e.File, "internal/tier/") && !strings.HasPrefix(e.File, "internal/tier/restore/")
-		return !strings.HasPrefix(e.File, "broker/") && !inTier && !inMirror(e) && !slices.Contains(assertionsOff, e)
+		in := func(dir string) bool { return strings.HasPrefix(e.File, dir) }
+		inBroker := in("broker/") && !in("broker/base/") && !in("broker/protocol/") && !in("broker/tier/restore/")
+		return !inBroker && !inMirror(e) && !slices.Contains(assertionsOff, e)
 	}
 	if len(s.members) == schemataMax || slices.ContainsFunc(m.Edits, elsewhere) {
 		return false, nil

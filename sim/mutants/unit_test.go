@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // The mutants in testdata/unit break rules that no check of a simulation observes. Their field "finds"

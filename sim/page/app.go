@@ -8,8 +8,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/report"
+	"odradek/chaos/apps/findings"
+	"odradek/chaos/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 )

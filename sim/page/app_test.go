@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/sim"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/report"
+	"odradek/chaos/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/guest"

@@ -12,7 +12,7 @@ import (
 
 	humanize "github.com/dustin/go-humanize"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"

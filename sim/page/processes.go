@@ -3,7 +3,7 @@ package page
 import (
 	"fmt"
 
-	"odradek/internal/harness/apps/report"
+	"odradek/chaos/apps/report"
 	"odradek/reports"
 	"odradek/sim"
 )

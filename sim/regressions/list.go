@@ -399,7 +399,7 @@ var found = []Bug{
 		Seen:  "a compacted, tiered topic loses records, and deleted keys return",
 		Cause: "local retention deleted records while their second upload waited, and the empty result replaced the tiered segments",
 		Fixed: "tier: never replace segments whose local records are gone",
-		test:  "internal/tier.TestRecopyKeepsRecordsThatLocalRetentionDeletesMeanwhile",
+		test:  "broker/tier.TestRecopyKeepsRecordsThatLocalRetentionDeletesMeanwhile",
 	},
 	{
 		Name:  "tier-last-replica-removed",
@@ -419,7 +419,7 @@ var found = []Bug{
 		Seen:  "a tiered partition's garbage is never deleted, and its objects are no longer checked",
 		Cause: "an uncommitted manifest listed a truncated segment, whose download was retried like one with a broken connection",
 		Fixed: "tier: treat a truncated segment as damage when comparing manifests",
-		test:  "internal/tier.TestTruncatedSegmentOfAnUncommittedManifestDoesNotBlockSweeps",
+		test:  "broker/tier.TestTruncatedSegmentOfAnUncommittedManifestDoesNotBlockSweeps",
 	},
 	{
 		Name:  "foreign-segment-blocks-election",
@@ -433,14 +433,14 @@ var found = []Bug{
 		Seen:  "no object of a partition is deleted any more, as after a rollback that has not happened",
 		Cause: "a replaced segment had a damaged offset, which no batch's CRC covers, so it seemed to have other records",
 		Fixed: "tier: tell damaged offsets from the records of another history",
-		test:  "internal/tier.TestDamagedOffsetInAnUncommittedSegmentIsNoOtherHistory",
+		test:  "broker/tier.TestDamagedOffsetInAnUncommittedSegmentIsNoOtherHistory",
 	},
 	{
 		Name:  "adoption-rejects-writes",
 		Seen:  "a leader fails a write with NOT_LEADER_OR_FOLLOWER, although it stays the leader",
 		Cause: "it rejected appends while it adopted a manifest, even if that ended before the log",
 		Fixed: "tier: accept writes while adopting a manifest within the log",
-		test:  "internal/tier.TestAdoptionRejectsAppendsOnlyIfTheManifestEndsAfterTheLog",
+		test:  "broker/tier.TestAdoptionRejectsAppendsOnlyIfTheManifestEndsAfterTheLog",
 	},
 	{
 		Name:  "empty-follower-out-of-range",
@@ -454,14 +454,14 @@ var found = []Bug{
 		Seen:  "no object of a partition is deleted any more, as after a rollback that has not happened",
 		Cause: "records were deleted while a sweep compared an uncommitted manifest, so the log seemed to have lost them",
 		Fixed: "tier: review again if the log start offset has moved",
-		test:  "internal/tier.TestRecordsDeletedDuringAReviewAreNoOtherHistory",
+		test:  "broker/tier.TestRecordsDeletedDuringAReviewAreNoOtherHistory",
 	},
 	{
 		Name:  "tier-enabled-again-before-sweep",
 		Seen:  "no object of a partition is deleted any more, as after a rollback that has not happened",
 		Cause: "tiering was disabled, retention deleted records, and it was enabled again before a sweep had deleted their objects",
 		Fixed: "tier: delete the leftovers if tiering is enabled again at once",
-		test:  "internal/tier.TestLeftoversAreDeletedIfTieringIsEnabledAgainBeforeASweep",
+		test:  "broker/tier.TestLeftoversAreDeletedIfTieringIsEnabledAgainBeforeASweep",
 	},
 	{
 		Name:  "unread-marker-is-a-gap",
@@ -617,7 +617,7 @@ var found = []Bug{
 		Seen:  "a manifest's epoch history lacks the leader epoch of a tiered batch",
 		Cause: "the history came from a compacted log, and an upload from a less compacted replica could only append to it",
 		Fixed: "tier: complete the epoch history when segments are replaced",
-		test:  "internal/tier.TestRecopyFromLessCompactedReplicaCompletesEpochs",
+		test:  "broker/tier.TestRecopyFromLessCompactedReplicaCompletesEpochs",
 	},
 	{
 		Name:  "restart-before-promotion",
@@ -791,14 +791,14 @@ var found = []Bug{
 		Seen:  "a leader commits hundreds of manifests a second while downloads are corrupted",
 		Cause: "each replacement of a damaged manifest appeared to be damaged too, and was replaced without a delay",
 		Fixed: "tier: limit the rate at which damaged manifests are replaced",
-		test:  "internal/tier.TestManifestsThatStayCorruptAreReplacedAtALimitedRate",
+		test:  "broker/tier.TestManifestsThatStayCorruptAreReplacedAtALimitedRate",
 	},
 	{
 		Name:  "log-after-retention-conflicts",
 		Seen:  "all nodes lose power and return, and a partition never gets a leader",
 		Cause: "retention had made one log start exactly at the end of the candidate's, so the two had no record in common and seemed to conflict",
 		Fixed: "controller: elect a log that starts at the end of the candidate's",
-		test:  "internal/protocol/logreport.TestSupersedes",
+		test:  "broker/protocol/logreport.TestSupersedes",
 	},
 	{
 		Name:  "unidentified-log-outlives-replica",
@@ -812,7 +812,7 @@ var found = []Bug{
 		Seen:  "groups seem to be stuck after an unclean election of the offsets topic",
 		Cause: "the check did not wait for the sessions of the reloaded members, and expected static members to rebalance",
 		Fixed: "oracle: allow for a coordinator that needed an unclean election",
-		test:  "internal/harness/oracle.TestGroupsAfterAnOutageOfTheirCoordinator",
+		test:  "chaos/oracle.TestGroupsAfterAnOutageOfTheirCoordinator",
 	},
 	{
 		Name:  "new-first-directory-is-full",

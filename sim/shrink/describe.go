@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"odradek/chaos"
-	"odradek/sim/result"
+	"odradek/chaos/result"
 )
 
 // Words describes the result of the search, one sentence per element.

@@ -71,7 +71,7 @@ func TestShrinkingAMutantsPlan(t *testing.T) {
 	// An assertion would stop this bug at the first append, before any fault can expose it.
 	const violated = "func Violated(name, format string, args ...any) error {\n"
 	chosen[0].Edits = append(chosen[0].Edits, edits.Edit{
-		File: "internal/base/invariant/invariant.go", Old: violated, New: violated + "\tif true {\n\t\treturn nil\n\t}\n",
+		File: "broker/base/invariant/invariant.go", Old: violated, New: violated + "\tif true {\n\t\treturn nil\n\t}\n",
 	})
 	guest, err := chosen[0].Build(t.Context(), root, t.TempDir())
 	if err != nil {

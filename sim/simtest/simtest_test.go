@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // recorder is a test that records its output and its failure.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // PublishedDir holds the published results, relative to the root of the repository.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the generated pages")

@@ -20,7 +20,7 @@ import (
 
 	"odradek/bench/internal/jit"
 	"odradek/bench/internal/results"
-	"odradek/internal/base/authority"
+	"odradek/broker/base/authority"
 )
 
 // A spec describes the cluster that a row needs.

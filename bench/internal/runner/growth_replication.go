@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/fetchrpc"
+	"odradek/broker/protocol/fetchrpc"
 )
 
 const (

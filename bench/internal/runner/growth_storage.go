@@ -13,7 +13,7 @@ import (
 
 	"odradek/bench"
 	"odradek/bench/internal/results"
-	"odradek/internal/protocol/fetchrpc"
+	"odradek/broker/protocol/fetchrpc"
 )
 
 // smallSegments is the smallest segment size that Kafka accepts.

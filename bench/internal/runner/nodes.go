@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"odradek/bench"
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // nodes controls the processes of a local cluster. Their state is in DIR/ID/, in the layout of the

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"odradek/bench/internal/results"
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
 )
 
 // run is one try of a turn. Like testing.T, it handles a failure by recording the cause and exiting

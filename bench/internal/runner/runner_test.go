@@ -20,8 +20,8 @@ import (
 
 	"odradek/bench/compare"
 	"odradek/bench/internal/results"
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/testutil"
 )
 
 func variables(assignments ...string) func(string) string {

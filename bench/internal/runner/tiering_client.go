@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/bench/internal/rawconn"
-	"odradek/internal/protocol/fetchrpc"
+	"odradek/broker/protocol/fetchrpc"
 )
 
 const (

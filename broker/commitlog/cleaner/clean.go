@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/buggify"
 	"odradek/broker/record"
-	"odradek/internal/base/aging"
 )
 
 // decompressedMax limits the decompressed size of a batch, in bytes. Compaction holds one batch in

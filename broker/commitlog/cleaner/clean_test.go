@@ -12,10 +12,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	_ "odradek/internal/base/steady"
 )
 
 var bg = context.Background()

@@ -5,11 +5,11 @@ import (
 	"math"
 	"strings"
 
+	_ "odradek/broker/base/invariant/strict"
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/record"
-	_ "odradek/internal/base/invariant/strict"
-	"odradek/internal/base/testutil"
 )
 
 // tester is what testing.TB and rapid.T share.

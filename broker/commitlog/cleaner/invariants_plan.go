@@ -3,8 +3,8 @@ package cleaner
 import (
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
-	"odradek/internal/base/invariant"
 )
 
 // checkPlan checks that a plan covers all segments that may be compacted now, and no others.

@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"slices"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
 )
 
 // roundModel is the reference model for the assertions on a compaction round: it determines which

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
 
 	"pgregory.net/rapid"
 )

@@ -3,8 +3,8 @@ package cleaner
 import (
 	"math"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/commitlog"
-	"odradek/internal/base/aging"
 )
 
 // Policy holds a topic's compaction settings. The comments give Kafka's names.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
 )
 
 // claimAppend lets one command at a time append a displaced topic. The command renews its claim before

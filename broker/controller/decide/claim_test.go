@@ -8,7 +8,7 @@ import (
 
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 func TestClaimExcludesOtherAppendsAndOtherTargets(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // reportHeadStart is how long an election ignores the log of a demoted node, so that it finds an

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 type healthReports map[int32]health.Report

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/health"
+	"odradek/broker/base/aging"
+	"odradek/broker/protocol/health"
 )
 
 // doublingsMax limits how often the recovery time doubles: to about ten minutes by default.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // LostDirectory is the directory ID by which a node reports that a replica's directory has failed

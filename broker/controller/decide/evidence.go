@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // yieldInterval is how long, in units of Evidence.Confirmation, a voter does not give up the leadership

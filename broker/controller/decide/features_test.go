@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant/strict"
 )
 
 func featureUpdate(name string, level int16, way int8) *kmsg.UpdateFeaturesRequest {

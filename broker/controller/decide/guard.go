@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // Guard calls decision, a function that adds records to the plan, and checks the result against the

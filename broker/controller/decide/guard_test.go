@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/balance"
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
 )
 
 // guardedWorld returns a cluster of nodes 1 to 4. Topic t has the replicas 1, 2 and 3, of which 3 is

@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/invariant"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // The checks in this file apply only to new records. The existing image may come from an earlier

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"odradek/broker/balance"
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // This file has the postconditions of the decisions that have no response. The reference model

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // nodeSet is a set of node IDs, in the order of the list that it was filtered from.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
 )
 
 // effect holds the metadata before and after a request, in order to check the response. Its check

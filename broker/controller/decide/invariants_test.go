@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 // The test applies random events, and checks the partition invariants after each. For each

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/restored"
+	"odradek/broker/protocol/restored"
 )
 
 // tierDefect returns the rule that a partition's Tier breaks, or "".

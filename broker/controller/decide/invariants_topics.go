@@ -10,7 +10,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/restored"
+	"odradek/broker/protocol/restored"
 )
 
 // This file compares changes of topics and partitions with the requests for them, and checks that a

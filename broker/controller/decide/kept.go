@@ -8,13 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/clamp"
 	"odradek/broker/config"
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/clamp"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
 )
 
 // This file keeps and restores deleted topics. Package kept explains the design.

@@ -9,7 +9,7 @@ import (
 
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 func TestRestoredPartitionTrustsOnlyCompleteReplicas(t *testing.T) {

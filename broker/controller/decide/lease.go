@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // Kafka replaces a running leader only when its session expires, so until then it loses no record that the

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 // claim sends a node's heartbeat, which requests the lease or gives it up.

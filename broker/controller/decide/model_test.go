@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // The test runs random events, including arbitrary log reports, with all assertions enabled. So every

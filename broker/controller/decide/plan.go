@@ -20,11 +20,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/base/invariant"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // Settings holds a plan's inputs other than the image. These are the active controller's

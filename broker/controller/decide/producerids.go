@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
 )
 
 // ProducerIDBlock is the number of producer IDs that a broker allocates at a time, as in Kafka's

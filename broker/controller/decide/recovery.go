@@ -8,7 +8,7 @@ import (
 
 	"odradek/broker/env/sometimes"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // Leader election for a partition without an ISR.

@@ -7,8 +7,8 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
 )
 
 // replaceWithKept gives a topic its name back, whether it is kept or was restored under another one.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/kept"
-	"odradek/internal/protocol/restored"
+	"odradek/broker/protocol/kept"
+	"odradek/broker/protocol/restored"
 )
 
 // restoredTopic validates a topic that is created with a given state (see package restored).

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/restored"
+	"odradek/broker/protocol/restored"
 )
 
 func stateToRestore() restored.Topic {

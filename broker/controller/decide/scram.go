@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/restored"
 	"odradek/broker/sasl"
-	"odradek/internal/protocol/restored"
 )
 
 // Kafka's bounds on the iteration count, for both mechanisms. Fewer iterations are too weak, and

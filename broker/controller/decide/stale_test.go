@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/logreport"
+	"odradek/broker/protocol/logreport"
 )
 
 // outage is a world with one partition on the nodes 1 to 3. Node 3 is down and has left the ISR.

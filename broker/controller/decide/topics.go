@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/restored"
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/restored"
+	"odradek/broker/protocol/topicname"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // trace describes the records of an administrative request as changes, one for each resource.

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/env/memenv"
-	_ "odradek/internal/base/steady"
 )
 
 var errCrash = errors.New("crash")

@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"odradek/internal/base/invariant"
+	"odradek/broker/base/invariant"
 )
 
 // The checks in this file run only if expensive assertions are enabled (invariant.Expensive). A

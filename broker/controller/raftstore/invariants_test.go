@@ -5,10 +5,10 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/invariant"
+	"odradek/broker/base/invariant/strict"
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/invariant"
-	"odradek/internal/base/invariant/strict"
-	"odradek/internal/base/testutil"
 )
 
 func logWithEntries(t *testing.T, count uint64) *Log {

@@ -11,10 +11,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/env/osenv"
-	_ "odradek/internal/base/steady"
 )
 
 // side is one of two disks that receive the same operations.

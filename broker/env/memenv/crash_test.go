@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/envtest"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // machine adapts a Disk to envtest.Machine.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 func write(t *testing.T, d env.Disk, name, content string) env.File {

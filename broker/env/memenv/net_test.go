@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 func listen(t *testing.T, n *memenv.Net, address string) net.Listener {

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
-	"odradek/internal/base/testutil"
 )
 
 func TestFileIDSurvivesLockingButNotCopying(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 func TestRuntimeValueIsReplacedAndDeleted(t *testing.T) {

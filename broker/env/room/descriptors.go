@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/env"
-	"odradek/internal/base/aging"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"odradek/broker/env/sometimes"
-	"odradek/sim/result"
+	"odradek/chaos/result"
 )
 
 // The broker and the campaign results list the same probes. An unlisted probe could never be

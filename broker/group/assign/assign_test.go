@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 func id(i int) metadata.UUID { return metadata.UUID{byte(i >> 8), byte(i), 1} }

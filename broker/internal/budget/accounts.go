@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode"
 
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/clientload"
+	"odradek/broker/base/aging"
+	"odradek/broker/protocol/clientload"
 )
 
 // Client identifies the sender of a request.

@@ -3,7 +3,7 @@ package budget
 import (
 	"time"
 
-	"odradek/internal/base/aging"
+	"odradek/broker/base/aging"
 )
 
 // Connection is the admission state of one connection. Only its reader uses it.

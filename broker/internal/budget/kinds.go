@@ -1,6 +1,6 @@
 package budget
 
-import "odradek/internal/protocol/clientload"
+import "odradek/broker/protocol/clientload"
 
 // Kind is a kind of state that clients create.
 type Kind int

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/clientload"
+	"odradek/broker/base/aging"
+	"odradek/broker/protocol/clientload"
 )
 
 // Backoff is how long a connection is delayed after a rejection, so that retries cost little.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/protocol/clientload"
+	"odradek/broker/protocol/clientload"
 )
 
 const limit = 4 << 20

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"odradek/broker/acl"
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 // The log has the records 1, 3 and 6, and a marker at 5. Compaction has removed the others.

@@ -13,11 +13,11 @@ import (
 	"odradek/broker/acl"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/kept"
+	"odradek/broker/protocol/topicname"
 	"odradek/broker/record"
 	"odradek/broker/replica"
 	"odradek/broker/share/state"
-	"odradek/internal/protocol/kept"
-	"odradek/internal/protocol/topicname"
 )
 
 const (

@@ -16,9 +16,9 @@ import (
 	"slices"
 	"strconv"
 
+	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // The history has parts with their own resource types and limits. Some applications delete records

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 func add(b *metadata.Builder, c changes.Change) {

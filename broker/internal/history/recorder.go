@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/base/aging"
+	"odradek/broker/base/pause"
 	"odradek/broker/metadata"
-	"odradek/internal/base/aging"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/problem"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/protocol/changes"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
 )
 
 // Key is the API key of Request. Only the controller listener accepts it.

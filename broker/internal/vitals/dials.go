@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/link"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/link"
 )
 
 // An expired certificate or a new firewall rule can go unnoticed for as long as the open connections

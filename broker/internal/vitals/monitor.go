@@ -18,13 +18,13 @@ import (
 	"syscall"
 	"time"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/controller"
 	"odradek/broker/env"
 	"odradek/broker/env/room"
 	"odradek/broker/metadata"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/health"
-	"odradek/internal/protocol/link"
+	"odradek/broker/protocol/health"
+	"odradek/broker/protocol/link"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/link"
+	"odradek/broker/protocol/private"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/link"
-	"odradek/internal/protocol/private"
 )
 
 // provenPatiences is for how many times health.Patience a connection that has worked may be silent,

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
 	"odradek/broker/env/room"
-	"odradek/internal/base/testutil"
 )
 
 func TestOnlyLastingDelaysMakeAPeerSlow(t *testing.T) {

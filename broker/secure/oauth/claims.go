@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/strset"
+	"odradek/broker/base/strset"
 )
 
 // groupsMax limits the groups in a token, because every authorization looks up each of them.

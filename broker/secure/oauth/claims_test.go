@@ -11,7 +11,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 var groupCases = []struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // keySet holds an identity provider's public keys. Several may have the same ID, for example one for

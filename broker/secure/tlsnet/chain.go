@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/base/certchain"
+	"odradek/broker/base/certchain"
 )
 
 // identity builds the TLS certificate for one of the store's private keys. It uses the first

@@ -17,8 +17,8 @@ import (
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"odradek/broker/base/textfile"
 	"odradek/broker/config"
-	"odradek/internal/base/textfile"
 )
 
 // store is the content of a key store or trust store.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"odradek/internal/base/authority"
+	"odradek/broker/base/authority"
 )
 
 // Authority issues certificates.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/coord"
-	"odradek/internal/base/invariant"
 )
 
 var _ coord.Checker = (*Machine)(nil)

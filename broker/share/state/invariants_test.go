@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"odradek/internal/base/invariant/strict"
+	"odradek/broker/base/invariant/strict"
 )
 
 // check runs the machine's checks against a new machine that has replayed the log.

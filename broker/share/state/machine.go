@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/base/multimap"
 	"odradek/broker/coord"
 	"odradek/broker/internal/budget"
 	"odradek/broker/metadata"
-	"odradek/internal/base/multimap"
-	"odradek/internal/protocol/kept"
+	"odradek/broker/protocol/kept"
 )
 
 // entry is the state of a share-partition. It is immutable: an update replaces it.

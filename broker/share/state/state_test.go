@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
-	_ "odradek/internal/base/steady"
 )
 
 // world is a machine with its log.

@@ -10,8 +10,8 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/link"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/link"
 )
 
 // Config configures a Courier. T is the type of the items that are batched into a request.

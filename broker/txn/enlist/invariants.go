@@ -3,8 +3,8 @@ package enlist
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/txn"
-	"odradek/internal/base/invariant"
 )
 
 // checkRequest checks that req contains exactly the transactions and partitions of calls, and no

@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant"
 	"odradek/broker/txn"
-	"odradek/internal/base/invariant"
 )
 
 // checkRemaining checks that d.remaining is not negative, and is zero only if every partition has

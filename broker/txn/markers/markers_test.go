@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/txn"
-	"odradek/internal/base/invariant/strict"
 )
 
 // testNode leads all partitions of topic t except t-2, which has no leader. The test sets the

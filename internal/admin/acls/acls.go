@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/errorcode"
+	"odradek/broker/protocol/errorcode"
 )
 
 // ClusterName is the name of the only resource of the type cluster.

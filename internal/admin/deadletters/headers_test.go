@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/topicname"
 )
 
 // headersOf parses KEY=VALUE pairs that are separated by commas.

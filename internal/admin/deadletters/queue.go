@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/protocol/recordsize"
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/serde"
-	"odradek/internal/console/browse"
-	"odradek/internal/protocol/recordsize"
 )
 
 // Place is the position of a record in a topic.

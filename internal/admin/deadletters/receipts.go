@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
 	"odradek/internal/admin/topicinfo"
-	"odradek/internal/base/passing"
 )
 
 // receipt identifies a failed record, and is the key in the receipt topic. It is stored, so its

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/protocol/recordsize"
-	"odradek/internal/protocol/rejection"
+	"odradek/broker/protocol/recordsize"
+	"odradek/broker/protocol/rejection"
 )
 
 const (

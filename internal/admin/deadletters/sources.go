@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/recordsize"
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/topicinfo"
-	"odradek/internal/console/browse"
-	"odradek/internal/protocol/recordsize"
 )
 
 // clockSkewMax is how much newer than its letter an original may appear to be.

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/permission"
 	"odradek/internal/admin/acls"
 	"odradek/internal/admin/groups"
 	"odradek/internal/mirror"
-	"odradek/internal/protocol/permission"
 )
 
 // aclBatchMax keeps a request well below the 10,000 records that Kafka's controller writes at once.

@@ -13,7 +13,7 @@ import (
 	"odradek/internal/admin/serde"
 )
 
-import _ "odradek/internal/base/steady"
+import _ "odradek/broker/base/steady"
 
 const sample = `x-compacted: &compacted {cleanup.policy: [compact, delete]}
 topics:

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/yamlfile"
+	"odradek/broker/base/yamlfile"
 )
 
 // fileBytesMax limits a file, and each schema file that it names.

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/protocol/permission"
 	"odradek/internal/admin/groups"
-	"odradek/internal/protocol/permission"
 )
 
 // readGroups returns the settings of the named groups and, if all is set, of the others that the

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/protocol/permission"
 	"odradek/internal/admin/topicinfo"
-	"odradek/internal/protocol/permission"
 )
 
 // Change is one difference between a file and a cluster.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/errorcode"
-	"odradek/internal/protocol/permission"
+	"odradek/broker/protocol/errorcode"
+	"odradek/broker/protocol/permission"
 )
 
 // entityTypes lists the components of a quota's entity, which a file names as the protocol does.

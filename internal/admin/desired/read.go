@@ -13,10 +13,10 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"odradek/broker/acl"
+	"odradek/broker/base/yamlfile"
+	"odradek/broker/protocol/topicname"
 	"odradek/internal/admin/acls"
 	"odradek/internal/admin/serde"
-	"odradek/internal/base/yamlfile"
-	"odradek/internal/protocol/topicname"
 	"odradek/internal/registry/schema"
 )
 

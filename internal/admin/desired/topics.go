@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/protocol/configrpc"
+	"odradek/broker/protocol/errorcode"
+	"odradek/broker/protocol/paging"
+	"odradek/broker/protocol/permission"
 	"odradek/internal/admin/retention"
 	"odradek/internal/admin/topicinfo"
 	"odradek/internal/mirror"
-	"odradek/internal/protocol/configrpc"
-	"odradek/internal/protocol/errorcode"
-	"odradek/internal/protocol/paging"
-	"odradek/internal/protocol/permission"
 )
 
 type topic struct {

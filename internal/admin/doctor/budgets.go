@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/protocol/clientload"
+	"odradek/broker/protocol/clientload"
 )
 
 // scarceBudgets reports the budgets that are nearly used up, with the clients that consume them.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"odradek/internal/base/quote"
+	"odradek/broker/base/quote"
 )
 
 // abandonedMax limits the findings of abandonedGroups. An application can leave thousands behind.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/protocol/clientload"
-	"odradek/internal/protocol/health"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/clientload"
+	"odradek/broker/protocol/health"
+	"odradek/broker/protocol/problem"
 )
 
 // Cluster is a snapshot of a cluster as a client sees it. Parts that could not be queried are

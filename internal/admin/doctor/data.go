@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker/base/quote"
 	"odradek/broker/metadata"
-	"odradek/internal/base/quote"
 )
 
 // Data is a snapshot of a data directory.

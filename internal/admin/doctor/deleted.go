@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/quote"
 	"odradek/broker/metadata"
-	"odradek/internal/base/quote"
 )
 
 // Deleted is a deleted topic that can be restored.

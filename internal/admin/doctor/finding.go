@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/quote"
+	"odradek/broker/base/quote"
 )
 
 // Urgency is the severity of a finding.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 var healthRemedies = map[health.Reason]string{

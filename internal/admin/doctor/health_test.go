@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/protocol/health"
+	"odradek/broker/protocol/health"
 )
 
 func TestDemotedNodeIsNamedWithItsReason(t *testing.T) {

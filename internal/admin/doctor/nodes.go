@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"odradek/broker/base/quote"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
-	"odradek/internal/base/quote"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 func downNodes(c *Cluster) (found []Finding) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // offlineState is a reason why a partition has no leader.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // An unclean election needs a replica that is online.

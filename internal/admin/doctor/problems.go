@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 // problemText is how problems of one kind are presented.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/protocol/problem"
+	"odradek/broker/protocol/problem"
 )
 
 func TestReportedProblemsAreGroupedByKind(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/protocol/clientload"
+	"odradek/broker/protocol/clientload"
 )
 
 // rejectionAgeMax is how long a rejected client is reported after its last attempt.

@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"odradek/internal/base/quote"
+	"odradek/broker/base/quote"
 )
 
 // Unread describes a group whose unread records retention has deleted, or soon will.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/topicname"
+	"odradek/broker/protocol/topicname"
 )
 
 // A member writes the assignment of a classic group, and no broker checks it. Four bytes of it become

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/testutil"
 )
 
 func TestInventedAssignmentsGetNoRows(t *testing.T) {

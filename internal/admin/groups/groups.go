@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/passing"
-	"odradek/internal/protocol/paging"
+	"odradek/broker/base/passing"
+	"odradek/broker/protocol/paging"
 )
 
 // Share is the type of share groups, whose offsets are managed with separate APIs.

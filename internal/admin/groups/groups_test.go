@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/testutil"
 )
 
 // TestResetOffsets resets a group to an offset outside the log and to a timestamp, and reads its

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/backlog"
+	"odradek/broker/protocol/backlog"
 )
 
 // Row is a group's position in one partition. Unknown numbers are -1.

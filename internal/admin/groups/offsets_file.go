@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // ParseOffsets reads lines of GROUP,TOPIC,PARTITION,OFFSET, and returns the offsets by group. In a

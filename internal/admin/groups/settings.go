@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
+	"odradek/broker/base/quote"
 	"odradek/broker/config"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/quote"
-	"odradek/internal/protocol/configrpc"
-	"odradek/internal/protocol/errorcode"
-	"odradek/internal/protocol/paging"
+	"odradek/broker/protocol/configrpc"
+	"odradek/broker/protocol/errorcode"
+	"odradek/broker/protocol/paging"
 )
 
 // Settings are the configuration keys that are set on a group, which need not exist.

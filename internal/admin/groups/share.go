@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/passing"
-	"odradek/internal/protocol/finished"
-	"odradek/internal/protocol/problem"
+	"odradek/broker/base/passing"
+	"odradek/broker/protocol/finished"
+	"odradek/broker/protocol/problem"
 )
 
 // The position of a share group is a start offset and the finished records after it. These are kept

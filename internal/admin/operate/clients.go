@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/protocol/clientload"
-	"odradek/internal/protocol/private"
+	"odradek/broker/protocol/clientload"
+	"odradek/broker/protocol/private"
 )
 
 // ClientLoad is the recent traffic of a client on one broker.

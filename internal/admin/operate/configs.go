@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/paging"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/paging"
 )
 
 // resource is a topic, a broker, or the defaults of all brokers.

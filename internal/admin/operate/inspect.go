@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/health"
 	"odradek/internal/admin/readonly"
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/health"
 )
 
 // Voter is a voter of the metadata quorum.

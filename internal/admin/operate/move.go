@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/balance"
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/operate"
-	"odradek/internal/base/testutil"
 )
 
 // testMax is the timeout of a test, generous enough for a busy machine.

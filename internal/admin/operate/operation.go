@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/balance"
+	"odradek/broker/base/pause"
 	"odradek/broker/config"
 	"odradek/internal/admin/readonly"
-	"odradek/internal/base/pause"
 )
 
 // Operation changes a cluster. Set its fields before calling a method, and do not call methods

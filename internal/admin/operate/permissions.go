@@ -3,7 +3,7 @@ package operate
 import (
 	"slices"
 
-	"odradek/internal/protocol/permission"
+	"odradek/broker/protocol/permission"
 )
 
 // NeedsToPlan returns the permissions without which the plan is incomplete. A cluster omits the topics

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/operate"
-	"odradek/internal/base/testutil"
 )
 
 // TestPinsSurviveRestarts: after a restart of all nodes, the balancer evens out an unpinned topic,

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/protocol/tiersize"
+	"odradek/broker/protocol/tiersize"
 )
 
 // PartitionSize is the size of a partition in bytes.

@@ -25,8 +25,8 @@ import (
 
 	"odradek/broker/balance"
 	"odradek/broker/metadata"
-	"odradek/internal/protocol/health"
-	"odradek/internal/protocol/permission"
+	"odradek/broker/protocol/health"
+	"odradek/broker/protocol/permission"
 )
 
 // Cluster is a cluster as its nodes describe it.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"odradek/broker/balance"
+	"odradek/broker/base/testutil"
 	"odradek/internal/admin/operate"
-	"odradek/internal/base/testutil"
 )
 
 // throttles lists the cluster's throttles, and marks those that commands have set.

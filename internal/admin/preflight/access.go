@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/passing"
 	"odradek/internal/admin/acls"
 	"odradek/internal/admin/doctor"
-	"odradek/internal/base/passing"
 	"odradek/internal/mirror"
 )
 

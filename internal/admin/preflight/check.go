@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/passing"
 	"odradek/broker/config"
-	"odradek/internal/base/passing"
 	"odradek/internal/mirror"
 	"odradek/internal/mirror/stall"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
 	"odradek/internal/admin/readonly"
-	"odradek/internal/base/testutil"
 	"odradek/internal/mirror"
 )
 

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/base/quote"
+	"odradek/broker/base/quote"
 )
 
 // Kind classifies a finding.

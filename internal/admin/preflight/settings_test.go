@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 func parse(t *testing.T, lines ...string) []config.Property {

@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/wire"
-	"odradek/internal/protocol/backuprpc"
-	"odradek/internal/protocol/changes"
 )
 
 // ErrWrite is the error of a request that was not sent because it could change the cluster.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady" // makes rapid deterministic
 	"odradek/internal/admin/recordtext/recordtest"
-	_ "odradek/internal/base/steady" // makes rapid deterministic
 )
 
 func TestReaderParsesLines(t *testing.T) {

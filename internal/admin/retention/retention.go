@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/clamp"
 	"odradek/broker/config"
-	"odradek/internal/base/clamp"
-	"odradek/internal/protocol/paging"
-	"odradek/internal/protocol/tiersize"
+	"odradek/broker/protocol/paging"
+	"odradek/broker/protocol/tiersize"
 )
 
 // keys are the topic settings that config.Topic.Shortens compares.

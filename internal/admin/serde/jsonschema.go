@@ -11,7 +11,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"odradek/internal/base/pattern"
+	"odradek/broker/base/pattern"
 	"odradek/internal/registry/schema"
 	registryjson "odradek/internal/registry/schema/jsonschema"
 )

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/textfile"
 )
 
 // Administrator is the name of a cluster's initial user.

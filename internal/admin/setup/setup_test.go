@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"odradek/broker/base/authority"
 	"odradek/broker/config"
-	"odradek/internal/base/authority"
 )
 
 var ports = Ports{9092, 9091, 9093}

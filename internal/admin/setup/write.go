@@ -15,8 +15,8 @@ import (
 	"text/template"
 	"time"
 
-	"odradek/internal/base/authority"
-	"odradek/internal/base/textfile"
+	"odradek/broker/base/authority"
+	"odradek/broker/base/textfile"
 )
 
 // Validity periods of certificates.

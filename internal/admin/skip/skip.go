@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/groups"
-	"odradek/internal/console/browse"
 )
 
 // ErrNoRecord reports that a group has no next record in a partition.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/permission"
 	"odradek/internal/mirror/transact"
-	"odradek/internal/protocol/permission"
 )
 
 // ReceiptsSuffix turns the name of a dead-letter topic into that of the topic which records the letters

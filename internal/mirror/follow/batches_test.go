@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
-	"odradek/internal/base/testutil"
 )
 
 func TestChunksBridgeGapsThatExceedASegment(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/pause"
-	"odradek/internal/protocol/fetchrpc"
-	"odradek/internal/protocol/placed"
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/fetchrpc"
+	"odradek/broker/protocol/placed"
 )
 
 const (

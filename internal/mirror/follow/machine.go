@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"odradek/internal/protocol/placed"
+	"odradek/broker/protocol/placed"
 )
 
 // Partition identifies a partition of the source.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
+	_ "odradek/broker/base/steady"
 	"odradek/broker/record"
-	_ "odradek/internal/base/steady"
 )
 
 // Byte positions in a batch header.

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/passing"
-	"odradek/internal/base/pause"
+	"odradek/broker/base/passing"
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/fetchrpc"
 	"odradek/internal/mirror/stall"
-	"odradek/internal/protocol/fetchrpc"
 )
 
 // Bounds are a partition's log start offset and high watermark.

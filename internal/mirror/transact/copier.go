@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/internal/base/pause"
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/recordsize"
 	"odradek/internal/mirror/follow"
-	"odradek/internal/protocol/recordsize"
 )
 
 const (

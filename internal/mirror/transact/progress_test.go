@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 // A consumer that resumes at the translated position gets every record that it has not read. As

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
-	"odradek/internal/base/testutil"
 )
 
 func TestPrintedLinesSecureTheControllerPort(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker/base/textfile"
 	"odradek/broker/config"
-	"odradek/internal/base/textfile"
 )
 
 // fileBytesMax limits the size of a file that a provider reads, in case a placeholder names a log

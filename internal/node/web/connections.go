@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"odradek/internal/base/unread"
+	"odradek/broker/base/unread"
 )
 
 // limitedListener bounds the number of open connections. It never makes a new connection wait,

@@ -11,9 +11,9 @@ import (
 
 	"odradek/broker"
 	"odradek/broker/acl"
+	"odradek/broker/base/pause"
 	"odradek/broker/loggers"
 	"odradek/broker/server"
-	"odradek/internal/base/pause"
 )
 
 // Cluster authenticates and authorizes clients; a *broker.Broker is one.

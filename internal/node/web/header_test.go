@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 func TestTokenMayBeLongerThanAURL(t *testing.T) {

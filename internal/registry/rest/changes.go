@@ -3,7 +3,7 @@ package rest
 import (
 	"net/http"
 
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // record adds what the request has changed to the cluster's history.

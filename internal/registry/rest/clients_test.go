@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // schemaError returns franz-go's error for the code in a response error, or nil.

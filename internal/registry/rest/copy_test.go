@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/internal/admin/serde"
-	"odradek/internal/base/testutil"
 )
 
 // subjects returns a client whose requests fail after it has sent writesMax changes, unless that is negative.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"runtime"
 
-	"odradek/internal/base/fair"
+	"odradek/broker/base/fair"
 	"odradek/internal/registry/store"
 )
 

@@ -3,7 +3,7 @@ package rest
 import (
 	"testing"
 
-	"odradek/internal/base/fair"
+	"odradek/broker/base/fair"
 )
 
 func TestCheapReadsContinueWhileWorkersAreBusy(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
+	"odradek/broker/protocol/changes"
 	"odradek/internal/node/web"
-	"odradek/internal/protocol/changes"
 	"odradek/internal/registry"
 	"odradek/internal/registry/store"
 )

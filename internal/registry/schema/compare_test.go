@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 )
 
 // rule decides one node of a graph: it needs all of its successors, or any one of them.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"odradek/internal/protocol/changes"
+	"odradek/broker/protocol/changes"
 )
 
 // Describe describes records that have not been applied to s for the cluster's history, as one change

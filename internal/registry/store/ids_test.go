@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // mustWrite writes the records of a change that is expected to succeed.

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 
 	"odradek/internal/registry/schema"
 	"odradek/internal/registry/schema/avro"

@@ -26,13 +26,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
 	"odradek/sim/requests"
-	"odradek/sim/result"
 )
 
 // Config configures the checks.

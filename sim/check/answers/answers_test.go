@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/netsim"
-	"odradek/sim/result"
 )
 
 const port = 9092

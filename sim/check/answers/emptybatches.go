@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/sim/guest"
 	"odradek/sim/requests"
 )

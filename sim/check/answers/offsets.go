@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/requests"
-	"odradek/sim/result"
 )
 
 // latest is the ListOffsets timestamp that requests the latest offset.

@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/record"
 	"odradek/broker/wire"
 	"odradek/chaos"
-	"odradek/internal/base/testutil"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
 	"odradek/sim/requests"

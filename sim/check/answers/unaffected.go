@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/requests"

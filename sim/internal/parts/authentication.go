@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/chaos/apps/external"
 	"odradek/chaos/workload"
-	"odradek/internal/harness/apps/external"
 	"odradek/sim/faults"
 	"odradek/sim/guest"
 )

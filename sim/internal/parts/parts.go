@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/clients"
-	"odradek/internal/harness/simstate"
+	"odradek/chaos/clients"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/check/answers"
@@ -16,7 +16,7 @@ import (
 	"odradek/sim/guest"
 	"odradek/sim/host"
 	"odradek/sim/netsim"
-	"odradek/sim/result"
+	"odradek/sim/simstate"
 )
 
 // The brokers' ports. If clients have their own listener, it is on BrokerPort, and the inter-broker

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/oracle"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/check"
 	"odradek/sim/clock"

@@ -3,11 +3,11 @@ package parts
 import (
 	"fmt"
 
-	"odradek/internal/harness/simstore"
 	"odradek/sim/clock"
 	"odradek/sim/faults"
 	"odradek/sim/guest"
 	"odradek/sim/host"
+	"odradek/sim/simstore"
 )
 
 // objectStore is the machine of a plan's object store. For network faults, it counts as a client.

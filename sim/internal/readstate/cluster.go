@@ -15,10 +15,10 @@ import (
 
 	"github.com/google/uuid"
 
-	"odradek/internal/harness/simstate"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
+	"odradek/sim/simstate"
 )
 
 // Cluster holds the sources of a cluster's state.

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"odradek/internal/harness/simstate"
+	"odradek/sim/simstate"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kbin"

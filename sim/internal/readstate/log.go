@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/harness/simstate"
 	"odradek/sim/disksim"
+	"odradek/sim/simstate"
 )
 
 // disk holds a broker's files by directory, sorted by name.

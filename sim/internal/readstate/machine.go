@@ -1,8 +1,8 @@
 package readstate
 
 import (
-	"odradek/internal/harness/simstate"
 	"odradek/sim/host"
+	"odradek/sim/simstate"
 )
 
 // ReadMachine returns the state of a machine's process and disk.

@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/internal/base/testutil"
-	"odradek/internal/harness/simstate"
+	"odradek/broker/base/testutil"
+	"odradek/sim/simstate"
 )
 
 // batch encodes a batch with one record.

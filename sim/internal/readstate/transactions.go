@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"
-	"odradek/internal/harness/simstate"
+	"odradek/sim/simstate"
 )
 
 // transactions combines what the coordinators and the partitions' logs know about transactions.

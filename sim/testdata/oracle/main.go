@@ -9,8 +9,8 @@ import (
 	"net"
 	"testing/fstest"
 
-	"odradek/broker/api/vectors"
 	"odradek/sim/app"
+	"odradek/sim/vectors"
 )
 
 func main() { app.Main(run) }

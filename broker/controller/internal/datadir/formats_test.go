@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
-	"odradek/internal/base/testutil"
 )
 
 // golden compares a file on disk with testdata/file, and returns the expected text. If REWRITE is

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // The member has three uncommitted entries of term 1. The leader of term 2 resends the first one, or

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // A restarted node may have the address at which another one has won this term's election.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"odradek/internal/base/testutil"
+	"odradek/broker/base/testutil"
 )
 
 // synctest fails the test if a goroutine is still waiting at its end.

@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/silence"
 	"odradek/broker/env"
-	"odradek/internal/base/silence"
 )
 
 // The first byte of a connection to the controller listener selects the protocol (see also

@@ -16,9 +16,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // startNode starts a node with empty stores, which stops at the end of the test.

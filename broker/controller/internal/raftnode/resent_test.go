@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // A follower has installed a snapshot and appended entries. It must accept both again, keep its

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 // firstEntry returns a call that replicates the first entry of the sender's log.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/env/memenv"
-	"odradek/internal/base/testutil"
 )
 
 func TestLeaderDoesNotUseAChangeThatItCannotStore(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady" // makes rapid deterministic
+	_ "odradek/broker/base/steady" // makes rapid deterministic
 )
 
 // Records generates records with null, empty, binary, text and JSON data.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/avro"
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 
 	"odradek/internal/registry/schema"
 	"odradek/internal/registry/schema/ordered"

@@ -9,7 +9,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"pgregory.net/rapid"
 
-	_ "odradek/internal/base/steady"
+	_ "odradek/broker/base/steady"
 
 	"odradek/internal/registry/schema"
 	"odradek/internal/registry/schema/schematest"

@@ -7,7 +7,7 @@ import (
 	"regexp/syntax"
 	"strings"
 
-	"odradek/internal/base/pattern"
+	"odradek/broker/base/pattern"
 )
 
 // checkedBytesMax is the length of the longest regular expression whose syntax is checked. Longer

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/traffic"
-	"odradek/sim/result"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 )
 
 // appTraffic counts what an app's instances achieve, and knows their timeouts. Both come from their

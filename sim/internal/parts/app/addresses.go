@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 	"odradek/sim/host"
 	"odradek/sim/internal/parts"
 )

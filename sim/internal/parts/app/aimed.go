@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/aim"
+	"odradek/chaos/apps/aim"
 	"odradek/sim/clock"
 	"odradek/sim/netsim"
 )

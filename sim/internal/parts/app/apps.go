@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/supervision"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/findings"
+	"odradek/chaos/apps/supervision"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/app"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
 	"odradek/sim/internal/parts"
-	"odradek/sim/result"
 )
 
 // Options holds what plans do not store. The fields are those of sim.Options.

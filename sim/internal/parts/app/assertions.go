@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/sim/app"
 	"odradek/sim/check"
 	"odradek/sim/clock"
-	"odradek/sim/result"
 )
 
 // assertions tracks the assertions that an app's instances report.

@@ -7,8 +7,8 @@ import (
 	"path"
 	"time"
 
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/supervision"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/supervision"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 	"odradek/sim/internal/parts"

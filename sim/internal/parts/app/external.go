@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/external"
+	"odradek/chaos/apps/traffic"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/simstate"
 	"odradek/sim/clock"
+	"odradek/sim/simstate"
 )
 
 // scheduleNetworkFault schedules a fault of the app's network.

@@ -3,8 +3,8 @@ package app
 import (
 	"slices"
 
-	"odradek/internal/harness/apps/findings"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/findings"
+	"odradek/chaos/apps/traffic"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )

@@ -9,7 +9,7 @@ import (
 	"io"
 	"net/http"
 
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 	"odradek/sim/host"
 	"odradek/sim/netsim"
 )

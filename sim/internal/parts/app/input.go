@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/traffic"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/traffic"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/internal/parts"

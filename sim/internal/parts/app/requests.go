@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 	"odradek/sim/clock"
 	"odradek/sim/host"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/internal/harness/apps/external"
+	"odradek/chaos/apps/external"
 	"odradek/sim/clock"
 	"odradek/sim/disksim"
 	"odradek/sim/host"

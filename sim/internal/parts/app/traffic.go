@@ -9,16 +9,16 @@ import (
 	"github.com/google/uuid"
 
 	"odradek/chaos"
-	"odradek/internal/harness/apps/aim"
-	"odradek/internal/harness/apps/traffic"
-	"odradek/internal/harness/clients"
+	"odradek/chaos/apps/aim"
+	"odradek/chaos/apps/traffic"
+	"odradek/chaos/clients"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 	"odradek/sim/guest"
 	"odradek/sim/host"
 	"odradek/sim/internal/parts"
 	"odradek/sim/netsim"
-	"odradek/sim/result"
 )
 
 // A trafficTap feeds a run's connections, processes, faults and leaders to a traffic.Observer. It

@@ -1,0 +1,146 @@
+// Package backups implements `odradek backup` and `odradek restore`.
+package backups
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"odradek/broker/tier/backup"
+	"odradek/cmd/internal/cli/cmdutil"
+	"odradek/cmd/internal/cli/remote"
+)
+
+// Command returns `odradek backup`.
+func Command() *cobra.Command {
+	command := &cobra.Command{Use: "backup", Short: "Back up a cluster to its object store, and list, verify or remove the backups there"}
+	command.AddCommand(nowCommand(), listCommand(), verifyCommand(), removeCommand())
+	return command
+}
+
+func nowCommand() *cobra.Command {
+	var o backup.Options
+	var output cmdutil.Format
+	command := &cobra.Command{
+		Use:   "now",
+		Short: "Upload all committed records of tiered topics, and save the cluster's metadata",
+		Long: "Saves the group offsets, makes the leaders of tiered topics upload everything up to the last stable offset, and then saves topics, settings, ACLs, users, quotas and schemas.\n" +
+			"Reports what the backup covers. Exits with 1 if a partition could not be uploaded or has lost records, if offsets or schemas could not be read, or if an item did not fit. Needs ALTER on the cluster.",
+		Example: "  odradek backup now --bootstrap-server localhost:9092",
+		Args:    cmdutil.NoArgs,
+	}
+	seeds := remote.BootstrapFlags(command)
+	command.Flags().DurationVar(&o.UploadTimeout, "upload-timeout", backup.DefaultUploadTimeout, "how long to wait for the uploads")
+	command.Flags().DurationVar(&o.TransactionWait, "transaction-wait", 10*time.Second, "how long to wait for open transactions to end")
+	command.Flags().BoolVar(&o.ReadBack, "records", false, "also make the leaders download all tiered records, and upload damaged ones again")
+	cmdutil.OutputFlag(command.Flags(), &output)
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if o.UploadTimeout <= 0 || o.TransactionWait < 0 {
+			return fmt.Errorf("--upload-timeout must be positive and --transaction-wait not negative, got %v and %v", o.UploadTimeout, o.TransactionWait)
+		}
+		client, err := remote.Connect(command, *seeds)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		progress := newProgress(command)
+		report, err := backup.Now(command.Context(), client, o, func(pending int64) { progress.printf("waiting for the upload of %s", count(int(pending), "partition")) })
+		if err != nil {
+			return err
+		}
+		if output == "json" {
+			err = json.NewEncoder(command.OutOrStdout()).Encode(report)
+		} else {
+			err = printReport(cmdutil.Escaped(command.OutOrStdout()), report)
+		}
+		if err == nil && report.Failures() > 0 {
+			return cmdutil.ExitError{Code: 1}
+		}
+		return err
+	}
+	return command
+}
+
+func printReport(out io.Writer, r *backup.Report) error {
+	if len(r.Partitions) > 0 {
+		table := cmdutil.NewTable(out, "TOPIC", "PARTITION", "START", "END", "SIZE")
+		for _, p := range r.Partitions {
+			table.Row(p.Topic, p.Partition, p.Start, p.End, size(p.Bytes))
+		}
+		if err := table.Flush(); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(out, "Saved: %s.\n", describe(r.Summary))
+	for _, each := range []struct {
+		what  string
+		names []string
+	}{
+		{"the records of topics that are not tiered", r.NotTiered},
+		{"new records of topics with remote.log.copy.disable", r.NotUploaded},
+		{"secret settings", r.Omitted},
+	} {
+		if len(each.names) > 0 {
+			fmt.Fprintf(out, "Not covered: %s: %s.\n", each.what, strings.Join(each.names, ", "))
+		}
+	}
+	open := 0
+	for _, p := range r.Partitions {
+		if p.Error != "" {
+			fmt.Fprintf(out, "Failed: %s-%d: %s\n", p.Topic, p.Partition, p.Error)
+		} else if p.Unstable > 0 {
+			open++
+			fmt.Fprintf(out, "Not covered: %s-%d from offset %d on, where a transaction is open.\n", p.Topic, p.Partition, p.End)
+		}
+	}
+	for _, gap := range r.Gaps {
+		fmt.Fprintf(out, "Failed: %s\n", gap)
+	}
+	_, err := fmt.Fprintf(out, "backup=%s partitions=%d not_tiered=%d open_transactions=%d failed=%d\n", r.Name, len(r.Partitions), len(r.NotTiered), open, r.Failures())
+	return err
+}
+
+func describe(s backup.Summary) string {
+	return strings.Join([]string{
+		fmt.Sprintf("%s (%d tiered)", count(s.Topics, "topic"), s.TieredTopics), "offsets of " + count(s.Groups, "group"), count(s.Settings, "setting"),
+		count(s.Users, "user"), count(s.ACLs, "ACL"), count(s.Quotas, "quota"), count(s.SchemaRecords, "schema record"),
+	}, ", ")
+}
+
+// count returns a number with a noun in the singular or plural.
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+func size(bytes int64) string { return humanize.IBytes(uint64(bytes)) }
+
+// progress prints a line about long work every few seconds, if standard error is a terminal.
+type progress struct {
+	out  io.Writer
+	last time.Time
+}
+
+const progressInterval = 2 * time.Second
+
+func newProgress(command *cobra.Command) *progress {
+	if file, ok := command.ErrOrStderr().(*os.File); ok && cmdutil.IsTerminal(file) {
+		return &progress{file, time.Now()}
+	}
+	return &progress{out: io.Discard}
+}
+
+func (p *progress) printf(format string, args ...any) {
+	if time.Since(p.last) >= progressInterval {
+		p.last = time.Now()
+		fmt.Fprintf(p.out, "odradek: "+format+"\n", args...)
+	}
+}

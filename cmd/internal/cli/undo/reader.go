@@ -1,0 +1,73 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/protocol/fetchrpc"
+	"odradek/cmd/internal/cli/remote"
+)
+
+// reader reads the committed records of a partition, from next to end.
+type reader struct {
+	client     *kgo.Client
+	topic      string
+	index      int32
+	next, end  int64
+	fetchBytes int32
+	// records holds those before next that the caller has not taken yet.
+	records []*kgo.Record
+}
+
+// fill reads until r.records has a record, or the partition has no more. It may be repeated after an error.
+func (r *reader) fill(ctx context.Context) error {
+	for len(r.records) == 0 && r.next < r.end {
+		if err := r.advance(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reader) advance(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, chunkTimeout)
+	defer cancel()
+	records, next, err := r.read(ctx)
+	for err == nil && next == r.next { // a tiered record is being downloaded
+		records, next, err = r.read(ctx)
+	}
+	if err == nil {
+		r.records, r.next = slices.DeleteFunc(records, func(each *kgo.Record) bool { return each.Offset >= r.end }), next
+	}
+	return err
+}
+
+// read uses no consumer, which would not report that it has passed offsets without records.
+func (r *reader) read(ctx context.Context) (records []*kgo.Record, next int64, err error) {
+	resp, err := remote.Metadata(ctx, r.client, r.topic)
+	if err != nil || len(resp.Topics) != 1 {
+		return nil, 0, cmp.Or[error](err, kerr.UnknownTopicOrPartition)
+	}
+	if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil {
+		return nil, 0, err
+	}
+	for _, p := range resp.Topics[0].Partitions {
+		if p.Partition != r.index || p.Leader < 0 {
+			continue
+		}
+		req := fetchrpc.Request(time.Second, fetchrpc.From{Topic: r.topic, TopicID: resp.Topics[0].TopicID, Partition: r.index, Offset: r.next, MaxBytes: r.fetchBytes})
+		req.IsolationLevel = 1
+		batches, err := fetchrpc.Send(ctx, r.client.Broker(int(p.Leader)), req)
+		if err != nil {
+			return nil, 0, err
+		}
+		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Partition: r.index, Offset: r.next, IsolationLevel: kgo.ReadCommitted()}, batches, kgo.DefaultDecompressor(), nil)
+		return fetched.Records, next, fetched.Err
+	}
+	return nil, 0, kerr.LeaderNotAvailable
+}

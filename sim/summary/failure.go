@@ -1,0 +1,87 @@
+package summary
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"odradek/chaos"
+	"odradek/chaos/oracle"
+	"odradek/sim"
+)
+
+// The story of a failure has at most this many faults, and lines of evidence.
+const storyFaultsMax, evidenceLinesMax = 4, 8
+
+// A breach is a violation of either kind of check.
+type breach struct {
+	kind string
+	at   time.Duration // 0 if unknown
+	text string
+}
+
+// writeFailure tells the story of the earliest violation: the guarantee, the faults before it, and the
+// evidence. Later violations are often its consequences.
+func writeFailure(w io.Writer, r *sim.Result) {
+	first := earliestBreach(r)
+	fmt.Fprintf(w, "Seed %d FAILED the check %s.\n\n", r.Seed, first.kind)
+	if failure := failureOf(first.kind); failure != "" {
+		Item(w, "Meaning", failure)
+	}
+	faults := slices.DeleteFunc(slices.Clone(r.Faults), func(o chaos.Outcome) bool {
+		return len(o.Nodes) == 0 || first.at > 0 && o.At.D() > first.at
+	})
+	label := "Before it"
+	for _, o := range faults[max(len(faults)-storyFaultsMax, 0):] {
+		Row(w, label, describeFault(o))
+		label = ""
+	}
+	lines := strings.Split(first.text, "\n")
+	Item(w, "Evidence", lines[0])
+	for _, line := range lines[1:min(len(lines), evidenceLinesMax)] {
+		Row(w, "", strings.TrimSpace(line))
+	}
+	if more := r.Count() - 1; more > 0 {
+		Item(w, "Also", fmt.Sprintf("%s of these checks: %s.", count(more, "more violation"), strings.Join(r.Kinds(), ", ")))
+	}
+}
+
+// earliestBreach returns the first violation of a failed run. One without a time counts as the last.
+func earliestBreach(r *sim.Result) (first breach) {
+	consider := func(b breach) {
+		if first.kind == "" || b.at > 0 && (first.at == 0 || b.at < first.at) {
+			first = b
+		}
+	}
+	for _, v := range r.Violations {
+		consider(breach{v.Kind, v.At, ifAny(int(v.At), "At %s: ", duration(v.At)) + v.Words})
+	}
+	for _, v := range r.Report.Violations {
+		b := breach{kind: string(v.Kind), text: strings.TrimPrefix(v.String(), string(v.Kind)+": ")}
+		for _, e := range v.Events {
+			b.at = max(b.at, time.Duration(e.Time))
+		}
+		consider(b)
+	}
+	return first
+}
+
+func failureOf(kind string) string {
+	for _, c := range oracle.Checks() {
+		if c.Name == kind {
+			return c.Failure
+		}
+	}
+	return ""
+}
+
+func describeFault(o chaos.Outcome) string {
+	text := fmt.Sprintf("at %s: %s on node %s", duration(o.At.D()), o.Fault.Kind, strings.ReplaceAll(strings.Trim(fmt.Sprint(o.Nodes), "[]"), " ", ", "))
+	text += ifAny(int(o.Fault.For), ", for %s", duration(o.Fault.For.D()))
+	if o.Note != "" {
+		text += " (" + o.Note + ")"
+	}
+	return text
+}
