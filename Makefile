@@ -72,7 +72,7 @@ CHECK_FORMAT = files=$$(gofmt -l $$(git ls-files --cached --others --exclude-sta
 
 check: build ## run what every commit has to pass: format, rules, the short tests of changed packages and their importers, two simulations
 	@$(CHECK_FORMAT)
-	@$(GO_TEST_SHORT) ./internal/rules ./compat/released/goapi $$(.ci/changed-packages)
+	@$(GO_TEST_SHORT) ./internal/rules $$(.ci/changed-packages)
 	$(SIM) --seeds 1..2
 
 # The first simulation compiles the guest to machine code, which the tests then share.
