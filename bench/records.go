@@ -311,8 +311,8 @@ func (r *run) commitPolls(ctx context.Context, client *kgo.Client, polled <-chan
 // fromFault reports whether a consumer's error is an expected, temporary result of a fault: the
 // consumer failed to join its group, and will retry.
 func (r *run) fromFault(err error) bool {
-	var session *kgo.ErrGroupSession
-	return r.phases != nil && errors.As(err, &session)
+	_, isSession := errors.AsType[*kgo.ErrGroupSession](err)
+	return r.phases != nil && isSession
 }
 
 // countFetches counts the records of a poll, and fully verifies one in checkEvery. number is the

@@ -3,8 +3,7 @@ package broker
 import (
 	"log/slog"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/broker/api"
 	"odradek/broker/coord"
@@ -39,7 +38,7 @@ func (g *groups) updateSize(id metadata.UUID, img *metadata.Image) bool {
 func (b *Broker) openGroups() {
 	c := b.node.Groups
 	cfg := group.ConfigOf(c)
-	cfg.NewID, cfg.Image, cfg.Consumer.Times = uuid.NewString, b.controller.Current, b.consumerTimes
+	cfg.NewID, cfg.Image, cfg.Consumer.Times = func() string { return uuid.New().String() }, b.controller.Current, b.consumerTimes
 	cfg.Share = group.ShareConfig{SizeMax: int(b.node.Shares.GroupSizeMax), Times: b.shareTimes}
 	cfg.Streams = group.StreamsConfig{SizeMax: int(b.node.StreamsSizeMax), Times: b.streamsTimes}
 	cfg.Report = groupReporter(b.loggers.Logger("groups"))

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/bench"
 	"odradek/reports"
 )
@@ -55,7 +57,7 @@ func describeWorkload(w bench.Workload) []string {
 	}
 	replicas := "the cluster's default number of replicas"
 	if w.ReplicationFactor > 0 {
-		replicas = plural(int(w.ReplicationFactor), "replica")
+		replicas = english.Plural(int(w.ReplicationFactor), "replica", "")
 	}
 	pace, length := "as fast as possible", fmt.Sprintf("%d records", w.Records)
 	if w.Rate > 0 {
@@ -78,9 +80,9 @@ func describeWorkload(w bench.Workload) []string {
 		length += fmt.Sprintf(" after a lead-in of %g s", w.LeadInSeconds)
 	}
 	lines := []string{
-		fmt.Sprintf("%s of %s, %s each", plural(w.Topics, "topic"), plural(int(w.Partitions), "partition"), replicas),
+		fmt.Sprintf("%s of %s, %s each", english.Plural(w.Topics, "topic", ""), english.Plural(int(w.Partitions), "partition", ""), replicas),
 		fmt.Sprintf("values of %s, %s, compression %s, acks %s, %s", strings.TrimSpace(size), content, w.Compression, w.Acks, keys(w)),
-		fmt.Sprintf("%s, %s: %s, in batches of at most %s, linger %d ms", plural(w.Producers, "producer"), pace, length, formatBytes(int64(w.BatchBytes)), w.LingerMs),
+		fmt.Sprintf("%s, %s: %s, in batches of at most %s, linger %d ms", english.Plural(w.Producers, "producer", ""), pace, length, formatBytes(int64(w.BatchBytes)), w.LingerMs),
 	}
 	if w.Client == "batches" {
 		lines = append(lines, fmt.Sprintf("the client sends prepared batches, up to %d in flight from a producer to each broker, and checks only a few of those it reads", w.InFlight))
@@ -118,9 +120,9 @@ func keys(w bench.Workload) string {
 }
 
 func readers(w bench.Workload) string {
-	who := plural(w.Consumers, "consumer")
+	who := english.Plural(w.Consumers, "consumer", "")
 	if w.Groups > 0 {
-		who = plural(w.Groups, "group") + " of " + who
+		who = english.Plural(w.Groups, "group", "") + " of " + who
 	}
 	switch {
 	case w.BacklogSeconds > 0:
@@ -131,15 +133,8 @@ func readers(w bench.Workload) string {
 	return who + ", which read after everything is written"
 }
 
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
-
 func machine(m bench.Machine) []string {
-	first := []string{plural(m.Cores, "core")}
+	first := []string{english.Plural(m.Cores, "core", "")}
 	for _, each := range []string{m.CPU, m.System} {
 		if each != "" {
 			first = append(first, each)

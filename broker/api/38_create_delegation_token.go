@@ -3,8 +3,8 @@ package api
 import (
 	"context"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -33,7 +33,7 @@ func (h *Handler) createDelegationToken(ctx context.Context, c call, req *kmsg.C
 	err := h.checkNewToken(c, req, &t)
 	if err == nil {
 		now := time.Now()
-		t.ID, t.IssuedMs, t.MaxMs = uuid.NewString(), now.UnixMilli(), deadlineMs(now, req.MaxLifetimeMillis, h.node.Tokens.LifetimeMax)
+		t.ID, t.IssuedMs, t.MaxMs = uuid.New().String(), now.UnixMilli(), deadlineMs(now, req.MaxLifetimeMillis, h.node.Tokens.LifetimeMax)
 		t.ExpiresMs = min(t.MaxMs, deadlineMs(now, 0, h.node.Tokens.Renewal))
 		forward := *req
 		t.Attach(&forward.UnknownTags)

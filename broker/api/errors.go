@@ -55,8 +55,7 @@ func messageOf(err error) *string {
 		return nil
 	}
 	text := err.Error()
-	var known *kerr.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*kerr.Error](err); ok {
 		text = known.Description
 	}
 	return &text

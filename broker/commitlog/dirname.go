@@ -4,8 +4,7 @@ import (
 	"encoding/hex"
 	"strconv"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // DirKind is the type of a subdirectory of a data directory, as indicated by its name.

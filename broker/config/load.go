@@ -80,8 +80,7 @@ func located(err error, settings map[string]Property) error {
 		}
 		return errors.Join(all...)
 	}
-	var invalidErr *Error
-	if errors.As(err, &invalidErr) && settings[invalidErr.Key].Origin != "" {
+	if invalidErr, ok := errors.AsType[*Error](err); ok && settings[invalidErr.Key].Origin != "" {
 		return settings[invalidErr.Key].locate(err)
 	}
 	return err

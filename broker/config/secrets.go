@@ -65,8 +65,7 @@ func RedactURL(address string) string {
 
 // WithoutURL unwraps an HTTP client's *url.Error, whose text would quote the request's URL.
 func WithoutURL(err error) error {
-	var failed *url.Error
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return failed.Err
 	}
 	return err

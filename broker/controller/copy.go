@@ -1,12 +1,11 @@
 package controller
 
 import (
+	"crypto/sha1"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
 
 	"odradek/broker/config"
 	"odradek/broker/controller/internal/datadir"
@@ -108,7 +107,10 @@ func (c *Copy) Execute() error {
 
 // derive returns the copy's counterpart of a directory ID or incarnation.
 func (c *Copy) derive(id metadata.UUID) metadata.UUID {
-	id = uuid.NewSHA1(id, []byte(c.clusterID))
+	// This is a name-based UUID of version 5 (RFC 9562), with id as its namespace.
+	sum := sha1.Sum(append(id[:], c.clusterID...))
+	id = metadata.UUID(sum[:])
+	id[6], id[8] = id[6]&0x0f|0x50, id[8]&0x3f|0x80
 	id[0] &= 0x7f // Kafka's tools would parse an ID that starts with a dash as a flag
 	return id
 }

@@ -2,8 +2,7 @@ package metadata
 
 import (
 	"encoding/base64"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // FormatID formats an ID as Kafka does: 22 characters of URL-safe base64.

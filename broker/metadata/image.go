@@ -14,7 +14,7 @@
 // The package does no I/O. An [Image] never changes after it has been returned.
 package metadata
 
-import "github.com/google/uuid"
+import "uuid"
 
 // UUID identifies a topic, a directory or an incarnation of a process. Kafka prints it as URL-safe
 // base64.

@@ -173,7 +173,7 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 
 // appendError returns the Kafka error for batches that the log rejected with err. p.mu is held.
 func (p *Partition) appendError(a *PendingAppend, err error) *kerr.Error {
-	errors.As(err, &a.result.InvalidRecords)
+	a.result.InvalidRecords, _ = errors.AsType[*commitlog.InvalidRecordsError](err)
 	if errors.Is(err, record.ErrInvalid) || errors.Is(err, record.ErrTooLarge) {
 		a.result.Reason = err.Error()
 	}

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,7 +26,7 @@ const (
 // prefix for the run. It fails if no broker responds within 30 seconds. options are added to the
 // client, for example for authentication.
 func Survey(ctx context.Context, target []string, options ...kgo.Opt) (chaos.Foreign, error) {
-	f := chaos.Foreign{Prefix: "odradek-chaos-" + uuid.NewString()[:8] + "-", SessionMin: sessionMinDefault}
+	f := chaos.Foreign{Prefix: "odradek-chaos-" + uuid.New().String()[:8] + "-", SessionMin: sessionMinDefault}
 	ctx, cancel := context.WithTimeout(ctx, surveyMax)
 	defer cancel()
 	client, err := kgo.NewClient(append(slices.Clone(options), kgo.SeedBrokers(target...), kgo.RequestTimeoutOverhead(surveyMax/3), kgo.DisableClientMetrics())...)

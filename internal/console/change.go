@@ -159,18 +159,6 @@ func decodeParams[T any](c *call) (params T, err error) {
 	return params, err
 }
 
-// countOf formats a number with digit grouping and a noun, which it pluralizes if needed.
-func countOf(n int64, noun string) string {
-	text := fmt.Sprint(n)
-	for at := len(text) - 3; at > 0 && text[at-1] != '-'; at -= 3 {
-		text = text[:at] + "," + text[at:]
-	}
-	if n != 1 {
-		noun += "s"
-	}
-	return text + " " + noun
-}
-
 // valueText formats a configuration value. It returns "" for nil.
 func valueText(value *string) string {
 	if value == nil {

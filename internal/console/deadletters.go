@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/internal/admin/browse"
@@ -114,10 +115,10 @@ func sendLetters(c *call) (*change, error) {
 	}
 	var effects []effect
 	for _, topic := range slices.Sorted(maps.Keys(plan.Topics)) {
-		effects = append(effects, effect{What: "To topic " + topic, After: countOf(int64(plan.Topics[topic]), "record") + plan.UnverifiedText(topic)})
+		effects = append(effects, effect{What: "To topic " + topic, After: english.Plural(plan.Topics[topic], "record", "") + plan.UnverifiedText(topic)})
 	}
 	return &change{
-		Title: fmt.Sprintf("Send back %s of topic %s", countOf(int64(len(ready)), "dead letter"), params.Topic), Confirm: "Send back",
+		Title: fmt.Sprintf("Send back %s of topic %s", english.Plural(len(ready), "dead letter", ""), params.Topic), Confirm: "Send back",
 		Effects: append(effects, notes...), Warnings: plan.Warnings,
 		apply: func(c *call) error { return c.sendBack(params.Topic, ready) },
 	}, nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -180,7 +181,7 @@ func setOffsets(c *call) (*change, error) {
 		return nil, err
 	}
 	if len(g.Members) > 0 {
-		return nil, httpError(http.StatusConflict, fmt.Sprintf("The group has %s. Stop all members before you set its offsets.", countOf(int64(len(g.Members)), "member")))
+		return nil, httpError(http.StatusConflict, fmt.Sprintf("The group has %s. Stop all members before you set its offsets.", english.Plural(len(g.Members), "member", "")))
 	}
 	committed := kadm.Offsets{}
 	if !isNew {
@@ -259,9 +260,9 @@ func offsetEffects(committed, next kadm.Offsets, skipsOne bool) (effects []effec
 			reread, skipped = reread+max(from.At-to.At, 0), skipped+max(to.At-from.At, 0)
 			switch {
 			case to.At < from.At:
-				each.After += fmt.Sprintf(": %s again", countOf(from.At-to.At, "record"))
+				each.After += fmt.Sprintf(": %s again", english.Plural(int(from.At-to.At), "record", ""))
 			case to.At > from.At:
-				each.After += fmt.Sprintf(": %s skipped", countOf(to.At-from.At, "record"))
+				each.After += fmt.Sprintf(": %s skipped", english.Plural(int(to.At-from.At), "record", ""))
 			default:
 				each.After += ": no change"
 			}
@@ -269,10 +270,10 @@ func offsetEffects(committed, next kadm.Offsets, skipsOne bool) (effects []effec
 		effects = append(effects, each)
 	}
 	if reread > 0 {
-		warnings = append(warnings, "The group will read "+countOf(reread, "record")+" again.")
+		warnings = append(warnings, "The group will read "+english.Plural(int(reread), "record", "")+" again.")
 	}
 	if skipped > 0 {
-		warnings = append(warnings, "The group will skip "+countOf(skipped, "record")+".")
+		warnings = append(warnings, "The group will skip "+english.Plural(int(skipped), "record", "")+".")
 	}
 	return effects, warnings
 }
@@ -287,7 +288,7 @@ func deleteGroup(c *call) (*change, error) {
 		return nil, err
 	}
 	if len(g.Members) > 0 {
-		return nil, httpError(http.StatusConflict, fmt.Sprintf("The group has %s. Stop all members before you delete it.", countOf(int64(len(g.Members)), "member")))
+		return nil, httpError(http.StatusConflict, fmt.Sprintf("The group has %s. Stop all members before you delete it.", english.Plural(len(g.Members), "member", "")))
 	}
 	committed, err := groups.Committed(c.Context(), c.client, g)
 	if err != nil {

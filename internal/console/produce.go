@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -194,7 +195,7 @@ func produceRecord(c *call) (*change, error) {
 		if data == nil {
 			return "null"
 		}
-		return fmt.Sprintf("%s: %s", countOf(int64(len(data)), "byte"), shown.Text)
+		return fmt.Sprintf("%s: %s", english.Plural(len(data), "byte", ""), shown.Text)
 	}
 	limit, size := recordsize.LimitOf(c.Context(), c.client, t.Topic), recordsize.Of(r)
 	planned := &change{

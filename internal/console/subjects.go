@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/broker/base/pause"
 	"odradek/internal/admin/browse"
 	"odradek/internal/admin/serde"
@@ -189,7 +191,7 @@ func deleteSubject(c *call) (*change, error) {
 		return nil, err
 	}
 	return &change{
-		Title: "Delete subject " + params.Subject, Confirm: "Delete", Effects: []effect{{What: "Versions", Before: countOf(int64(len(numbers)), "version")}},
+		Title: "Delete subject " + params.Subject, Confirm: "Delete", Effects: []effect{{What: "Versions", Before: english.Plural(len(numbers), "version", "")}},
 		Warnings: []string{"Records that were written with its schemas can still be read. The next schema need not be compatible."},
 		apply: func(c *call) error {
 			return c.registry(http.MethodDelete, subjectPath(params.Subject), nil, new([]int))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -97,7 +98,7 @@ func deleteTopic(c *call) (*change, error) {
 	return &change{
 		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true,
 		Undo:    undoHint(c, "While the cluster keeps the topic, by default for an hour, this restores it: odradek undo --replace --topic "+t.Topic),
-		Effects: []effect{{What: "Partitions", Before: countOf(int64(len(t.Partitions)), "partition")}, {What: "Records", Before: countOf(max(rows[0].Records, 0), "record")}},
+		Effects: []effect{{What: "Partitions", Before: english.Plural(len(t.Partitions), "partition", "")}, {What: "Records", Before: english.Plural(int(max(rows[0].Records, 0)), "record", "")}},
 		apply: func(c *call) error {
 			responses, err := c.admin.DeleteTopics(c.Context(), t.Topic)
 			if err != nil {
@@ -241,7 +242,7 @@ func deleteRecords(c *call) (*change, error) {
 			offsets.AddOffset(t.Topic, p.Partition, end.Offset, -1)
 			planned.Effects = append(planned.Effects, effect{
 				What: fmt.Sprintf("Partition %d", p.Partition), Before: fmt.Sprintf("starts at offset %d", start.Offset),
-				After: fmt.Sprintf("starts at offset %d: %s deleted", end.Offset, countOf(end.Offset-start.Offset, "record")),
+				After: fmt.Sprintf("starts at offset %d: %s deleted", end.Offset, english.Plural(int(end.Offset-start.Offset), "record", "")),
 			})
 		}
 	}

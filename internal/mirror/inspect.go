@@ -249,8 +249,7 @@ func (p retryTimeout) retry(ctx context.Context, fn func(context.Context) error)
 
 // isTransient reports whether an error is known to mean that a cluster is not ready.
 func isTransient(err error) bool {
-	var shards *kadm.ShardErrors
-	if errors.As(err, &shards) && len(shards.Errs) > 0 {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
 		err = shards.Errs[0].Err
 	}
 	return passing.Is(err)

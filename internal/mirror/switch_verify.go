@@ -109,8 +109,7 @@ func (s *Switch) verify(ctx context.Context) error {
 		if err = s.checkGroups(differences, earlier, round > 1); err == nil {
 			err = s.timeout.retry(ctx, s.verifyTopics)
 		}
-		var pending pendingError
-		if !errors.As(err, &pending) || round >= roundsMin && time.Since(started) >= min(time.Duration(s.timeout), attemptMin) {
+		if _, pending := errors.AsType[pendingError](err); !pending || round >= roundsMin && time.Since(started) >= min(time.Duration(s.timeout), attemptMin) {
 			return err
 		}
 		earlier = differences

@@ -6,8 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/internal/registry/store"
 )
@@ -51,7 +50,7 @@ func rejectionReason(subject string, versions []*store.Version, name string) str
 		}
 		return ""
 	}
-	guid, _ := uuid.FromBytes([]byte(name[1:]))
+	guid := uuid.UUID([]byte(name[1:]))
 	if !slices.ContainsFunc(versions, func(v *store.Version) bool { return v.GUID == guid }) {
 		return fmt.Sprintf("Schema %s is not registered under the subject %s", guid, subject)
 	}

@@ -10,8 +10,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/tier/format"

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"odradek/chaos"
 	"odradek/chaos/apps/findings"
@@ -70,7 +71,7 @@ func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
 	facts := []reports.Fact{
 		{Name: "Services", Words: each(app.AllServices(), describeService)},
 		{Name: "Topics", Words: each(plan.Cluster.Topics, describeTopic)},
-		{Name: "Input", Words: each(app.Inputs, func(_ int, in chaos.Input) string { return count(in.Len(), "record") + " to " + in.Topic })},
+		{Name: "Input", Words: each(app.Inputs, func(_ int, in chaos.Input) string { return english.Plural(in.Len(), "record", "") + " to " + in.Topic })},
 		{Name: "HTTP requests", Words: findings.SummarizeCalls(result.Traffic)},
 		{Name: "Expected", Words: each(app.Pipelines, func(_ int, p chaos.Pipeline) string { return p.String() })},
 		{Name: "Coverage", Words: each(result.Coverage, func(_ int, c findings.Coverage) string { return c.String() })},
@@ -78,8 +79,8 @@ func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
 		{Name: "Cluster", Words: describeCluster(&plan.Cluster)},
 		{Name: "Extreme settings", Words: plan.DescribeExtremes()},
 		{Name: "Faults", Words: []string{
-			fmt.Sprintf("instances: %s, %s", count(len(app.Kills), "restart"), count(len(app.NetworkFaults), "network fault")),
-			"aimed at requests: " + count(len(result.Traffic.AimedFaults()), "fault"),
+			fmt.Sprintf("instances: %s, %s", english.Plural(len(app.Kills), "restart", ""), english.Plural(len(app.NetworkFaults), "network fault", "")),
+			"aimed at requests: " + english.Plural(len(result.Traffic.AimedFaults()), "fault", ""),
 			"cluster: " + describeSchedule(plan.Schedule),
 		}},
 		{Name: "Time", Words: []string{fmt.Sprintf(
@@ -90,7 +91,7 @@ func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
 
 // describeService leaves out the environment, because pages are shared and it may hold secrets.
 func describeService(_ int, s chaos.Service) string {
-	text := s.Name + ": " + count(s.Instances, "instance")
+	text := s.Name + ": " + english.Plural(s.Instances, "instance", "")
 	if len(s.Args) > 0 {
 		text += ", with the arguments " + strings.Join(s.Args, " ")
 	}

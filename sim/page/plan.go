@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	humanize "github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 
 	"odradek/chaos"
 	"odradek/reports"
@@ -48,7 +49,7 @@ func describePlan(plan *chaos.Plan) []reports.Fact {
 }
 
 func describeCluster(c *chaos.Cluster) []string {
-	words := []string{count(c.Nodes, "node")}
+	words := []string{english.Plural(c.Nodes, "node", "")}
 	if c.Dirs > 1 {
 		words = append(words, fmt.Sprintf("%d log directories each", c.Dirs))
 	}
@@ -84,13 +85,6 @@ func describeVoterChange(_ int, c chaos.VoterChange) string {
 	return fmt.Sprintf("at %s node %d is added to the voters of the metadata quorum", c.At, c.Node)
 }
 
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 func describeSettings(config map[string]string) string {
 	var words []string
 	for _, key := range slices.Sorted(maps.Keys(config)) {
@@ -100,7 +94,7 @@ func describeSettings(config map[string]string) string {
 }
 
 func describeTopic(_ int, t chaos.Topic) string {
-	words := fmt.Sprintf("%s: %s of %s", t.Name, count(t.Partitions, "partition"), count(t.ReplicationFactor, "replica"))
+	words := fmt.Sprintf("%s: %s of %s", t.Name, english.Plural(t.Partitions, "partition", ""), english.Plural(t.ReplicationFactor, "replica", ""))
 	if settings := describeSettings(t.Config); settings != "" {
 		words += ", " + settings
 	}
@@ -108,7 +102,7 @@ func describeTopic(_ int, t chaos.Topic) string {
 }
 
 func describeProducer(number int, p chaos.Producer) string {
-	words := []string{fmt.Sprintf("%g records a second of %s", p.RecordsPerSecond, count(p.ValueBytes, "byte")), "acks=" + p.Acks}
+	words := []string{fmt.Sprintf("%g records a second of %s", p.RecordsPerSecond, english.Plural(p.ValueBytes, "byte", "")), "acks=" + p.Acks}
 	if p.Idempotent {
 		words = append(words, "idempotent")
 	}
@@ -120,7 +114,7 @@ func describeProducer(number int, p chaos.Producer) string {
 		words = append(words, p.Compression)
 	}
 	if p.Keys > 0 {
-		words = append(words, count(p.Keys, "key"))
+		words = append(words, english.Plural(p.Keys, "key", ""))
 	}
 	return fmt.Sprintf("producer-%d to %s: %s", number, strings.Join(p.Topics, ", "), strings.Join(words, ", "))
 }
@@ -131,7 +125,7 @@ func describeConsumer(number int, c chaos.Consumer) string {
 }
 
 func describeGroup(_ int, g chaos.Group) string {
-	words := []string{fmt.Sprintf("%s of %s", count(g.Members, "member"), strings.Join(g.Topics, ", "))}
+	words := []string{fmt.Sprintf("%s of %s", english.Plural(g.Members, "member", ""), strings.Join(g.Topics, ", "))}
 	switch g.Protocol {
 	case chaos.ConsumerProtocol:
 		words = append(words, "assigned by the coordinator (KIP-848)")
@@ -149,7 +143,7 @@ func describeGroup(_ int, g chaos.Group) string {
 
 func describeShareGroup(_ int, g chaos.ShareGroup) string {
 	return fmt.Sprintf("%s: share group, %s of %s, %g of the records released, %g rejected, %g forgotten",
-		g.Name, count(g.Members, "member"), strings.Join(g.Topics, ", "), g.Release, g.Reject, g.Forget)
+		g.Name, english.Plural(g.Members, "member", ""), strings.Join(g.Topics, ", "), g.Release, g.Reject, g.Forget)
 }
 
 // describeSchedule counts the planned faults by kind.
@@ -167,7 +161,7 @@ func describeSchedule(s chaos.Schedule) string {
 	if words == nil {
 		return "none"
 	}
-	return count(len(s), "fault") + ": " + strings.Join(words, ", ")
+	return english.Plural(len(s), "fault", "") + ": " + strings.Join(words, ", ")
 }
 
 // describeGuarantees lists the guarantees that were checked.

@@ -3,6 +3,8 @@ package shrink
 import (
 	"fmt"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/chaos"
 	"odradek/chaos/result"
 )
@@ -13,7 +15,7 @@ func (o *Outcome) Words(before *chaos.Plan) []string {
 	if o.Plan.App == nil { // Sealed covers only the schedule, and not the faults of an app.
 		words = append(words, o.Sealed.String())
 	}
-	words = append(words, fmt.Sprintf("shrunk in %s from %s to %s; still fails with %s", count(o.Runs, "run"), size(before), size(&o.Plan), o.Kind))
+	words = append(words, fmt.Sprintf("shrunk in %s from %s to %s; still fails with %s", english.Plural(o.Runs, "run", ""), size(before), size(&o.Plan), o.Kind))
 	for _, f := range o.Plan.Schedule {
 		words = append(words, "needed: "+f.String())
 	}
@@ -39,7 +41,7 @@ func (o *Outcome) Words(before *chaos.Plan) []string {
 
 // size describes the size of a plan.
 func size(p *chaos.Plan) string {
-	faults, nodes := count(len(p.Schedule)+result.AppFaults(p), "fault"), count(p.Cluster.Nodes, "node")
+	faults, nodes := english.Plural(len(p.Schedule)+result.AppFaults(p), "fault", ""), english.Plural(p.Cluster.Nodes, "node", "")
 	if p.App != nil {
 		return fmt.Sprintf("%s, %s, %s", faults, nodes, p.Phases.End())
 	}
@@ -47,12 +49,5 @@ func size(p *chaos.Plan) string {
 	for _, g := range p.Groups {
 		clients += g.Members
 	}
-	return fmt.Sprintf("%s, %s, %s, %s", faults, count(clients, "client"), nodes, p.Phases.End())
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return fmt.Sprintf("%s, %s, %s, %s", faults, english.Plural(clients, "client", ""), nodes, p.Phases.End())
 }

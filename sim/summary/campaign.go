@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/broker/base/aging"
 	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
@@ -18,24 +20,24 @@ const lostWrite = string(verdict.LostWrite)
 // Campaign explains the result of many simulations. replay returns the command for one seed.
 func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
 	inconclusive := t.Unknown + t.Broken
-	fmt.Fprintf(w, "%s of %s passed, and %s failed%s.\n", number(t.Passed), count(t.Seeds(), "seed"), number(t.Failed), ifAny(inconclusive, "; %s proved nothing", number(inconclusive)))
+	fmt.Fprintf(w, "%s of %s passed, and %s failed%s.\n", number(t.Passed), english.Plural(t.Seeds(), "seed", ""), number(t.Failed), ifAny(inconclusive, "; %s proved nothing", number(inconclusive)))
 	for _, kind := range t.Kinds() {
-		Item(w, "FAILED", fmt.Sprintf("%s, in %s.", kind, count(len(t.ByKind[kind]), "seed")), failureOf(kind))
+		Item(w, "FAILED", fmt.Sprintf("%s, in %s.", kind, english.Plural(len(t.ByKind[kind]), "seed", "")), failureOf(kind))
 		Row(w, "", replay(t.ByKind[kind][0]))
 	}
 	if len(t.Differ) > 0 {
-		Item(w, "FAILED", fmt.Sprintf("A replay must be identical, but it differed for %d of the %s that ran twice.", len(t.Differ), count(t.Reran, "seed")))
+		Item(w, "FAILED", fmt.Sprintf("A replay must be identical, but it differed for %d of the %s that ran twice.", len(t.Differ), english.Plural(t.Reran, "seed", "")))
 	} else if t.Reran > 0 {
-		Item(w, "Replay", count(t.Reran, "seed")+" ran twice, with identical results.")
+		Item(w, "Replay", english.Plural(t.Reran, "seed", "")+" ran twice, with identical results.")
 	}
 	c := t.Checks.Counts()
 	if c.Runs == 0 {
 		return
 	}
-	losing := cmp.Or(ifAny(len(t.ByKind[lostWrite]), "%s", count(len(t.ByKind[lostWrite]), "seed")), "No seed")
+	losing := cmp.Or(ifAny(len(t.ByKind[lostWrite]), "%s", english.Plural(len(t.ByKind[lostWrite]), "seed", "")), "No seed")
 	Item(w, "Durability", losing+" lost a record that the cluster had to keep.",
-		ifAny(c.LostAcksOne, "%s lost records with acks=1, which permits that.", count(c.LostAcksOne, "seed")),
-		ifAny(c.LostAcksAll, "%s lost records to faults or settings that the guarantees exclude.", count(c.LostAcksAll, "seed")))
+		ifAny(c.LostAcksOne, "%s lost records with acks=1, which permits that.", english.Plural(c.LostAcksOne, "seed", "")),
+		ifAny(c.LostAcksAll, "%s lost records to faults or settings that the guarantees exclude.", english.Plural(c.LostAcksAll, "seed", "")))
 	Item(w, "Checks", fmt.Sprintf("%d passed in every seed that used them, and %d failed.", c.Applied-c.Failed, c.Failed),
 		ifAny(c.NeverApplied, "Another %d cover features that no seed used.", c.NeverApplied))
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/chaos"
 	"odradek/chaos/oracle"
 	"odradek/sim"
@@ -44,7 +46,7 @@ func writeFailure(w io.Writer, r *sim.Result) {
 		Row(w, "", strings.TrimSpace(line))
 	}
 	if more := r.Count() - 1; more > 0 {
-		Item(w, "Also", fmt.Sprintf("%s of these checks: %s.", count(more, "more violation"), strings.Join(r.Kinds(), ", ")))
+		Item(w, "Also", fmt.Sprintf("%s of these checks: %s.", english.Plural(more, "more violation", ""), strings.Join(r.Kinds(), ", ")))
 	}
 }
 

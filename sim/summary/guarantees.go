@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/chaos/oracle"
 	"odradek/chaos/result"
 	"odradek/linearizability/history"
@@ -24,7 +26,7 @@ func durability(r *sim.Result) []string {
 		removed += n
 	}
 	sentences := []string{
-		"The cluster acknowledged " + count(r.Acked, "record") + ".",
+		"The cluster acknowledged " + english.Plural(r.Acked, "record", "") + ".",
 		ifAny(lost, "It LOST %s that it had to keep.", number(lost)),
 		ifAny(acksOne, "It lost %s with acks=1, which permits that.", number(acksOne)),
 		ifAny(acksAll, "It lost %s to faults or settings that the guarantees exclude, such as an unclean election.", number(acksAll)),
@@ -35,7 +37,7 @@ func durability(r *sim.Result) []string {
 	case lost+acksOne+acksAll == 0:
 		sentences = append(sentences, "None was lost.")
 	}
-	return append(sentences, ifAny(removed, "Retention, compaction or a delete request removed %s, as configured.", count(removed, "record")))
+	return append(sentences, ifAny(removed, "Retention, compaction or a delete request removed %s, as configured.", english.Plural(removed, "record", "")))
 }
 
 func ordering(r *sim.Result) []string {
@@ -51,7 +53,7 @@ func ordering(r *sim.Result) []string {
 		excused += permitted[kind][validate.Forgotten]
 	}
 	sentences := []string{
-		"Consumers read " + count(read, "record") + ".",
+		"Consumers read " + english.Plural(read, "record", "") + ".",
 		ifAny(reordered+duplicated+skipped, "They got %s OUT OF ORDER and %s TWICE, and SKIPPED %s.", number(reordered), number(duplicated), number(skipped)),
 		ifAny(retried, "Retries without idempotence duplicated %s, which Kafka permits.", number(retried)),
 		ifAny(excused, "Permitted losses or deletions duplicated, reordered or skipped %s.", number(excused)),
@@ -63,7 +65,7 @@ func ordering(r *sim.Result) []string {
 }
 
 func recovery(r *sim.Result, seen *sim.Recording) []string {
-	sentences := []string{fmt.Sprintf("The run had %s and %s.", count(restarts(seen), "node restart"), count(leaderChanges(seen), "leader change"))}
+	sentences := []string{fmt.Sprintf("The run had %s and %s.", english.Plural(restarts(seen), "node restart", ""), english.Plural(leaderChanges(seen), "leader change", ""))}
 	acks := acknowledgements(seen.Table)
 	if len(acks) > 1 {
 		sentences = append(sentences, "The longest time without any successful write was "+duration(longestGap(acks))+".")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/chaos"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
@@ -17,7 +19,7 @@ import (
 func Run(w io.Writer, r *sim.Result, seen *sim.Recording, kind string) {
 	switch r.Verdict {
 	case verdict.Pass:
-		fmt.Fprintf(w, "Seed %d passed: %s in %s of simulated time broke no guarantee.\n", r.Seed, count(r.FaultCount(), "fault"), duration(r.Virtual))
+		fmt.Fprintf(w, "Seed %d passed: %s in %s of simulated time broke no guarantee.\n", r.Seed, english.Plural(r.FaultCount(), "fault", ""), duration(r.Virtual))
 	case verdict.Unknown:
 		fmt.Fprintf(w, "Seed %d proves nothing: %s.\n", r.Seed, strings.Join(r.Report.Unknown, "; "))
 	default:
@@ -50,7 +52,7 @@ func describeCluster(c *chaos.Cluster) string {
 		partitions += t.Partitions
 		replicas += t.Partitions * t.ReplicationFactor
 	}
-	text := fmt.Sprintf("%s; %s with %s and %s in all", count(c.Nodes, "node"), count(len(c.Topics), "topic"), count(partitions, "partition"), count(replicas, "replica"))
+	text := fmt.Sprintf("%s; %s with %s and %s in all", english.Plural(c.Nodes, "node", ""), english.Plural(len(c.Topics), "topic", ""), english.Plural(partitions, "partition", ""), english.Plural(replicas, "replica", ""))
 	if c.ObjectStore {
 		text += "; an object store"
 	}
@@ -65,7 +67,7 @@ func describeClients(p *chaos.Plan) string {
 	slices.Sort(acks)
 	side := &p.Side
 	others := len(p.Deleters) + len(side.Waiters) + len(side.Keepers) + len(side.Strangers) + len(side.Renewers) + len(side.Monitors) + len(side.Canaries) + len(side.Idlers)
-	parts := []string{ifAny(len(acks), "%s (%s)", count(len(acks), "producer"), strings.Join(slices.Compact(acks), ", "))}
+	parts := []string{ifAny(len(acks), "%s (%s)", english.Plural(len(acks), "producer", ""), strings.Join(slices.Compact(acks), ", "))}
 	for _, kind := range []struct {
 		n    int
 		noun string
@@ -73,10 +75,10 @@ func describeClients(p *chaos.Plan) string {
 		{len(p.Consumers), "consumer"}, {len(p.Groups), "consumer group"}, {len(p.Shares), "share group"},
 		{len(p.Copiers) + len(side.Transactors), "transactional client"}, {len(p.Mirrors), "mirror"}, {others, "other client"},
 	} {
-		parts = append(parts, ifAny(kind.n, "%s", count(kind.n, kind.noun)))
+		parts = append(parts, ifAny(kind.n, "%s", english.Plural(kind.n, kind.noun, "")))
 	}
 	if a := p.Activity; a != nil {
-		parts = append(parts, fmt.Sprintf("an activity of %s on %s", count(len(a.Steps), "step"), count(len(a.Topics), "more topic")))
+		parts = append(parts, fmt.Sprintf("an activity of %s on %s", english.Plural(len(a.Steps), "step", ""), english.Plural(len(a.Topics), "more topic", "")))
 	}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	if len(parts) == 0 {
@@ -105,5 +107,5 @@ func writePhases(w io.Writer, phases []sim.Served) {
 		Row(w, s.Phase, fmt.Sprintf(format, rate(s.Sends), rate(s.Read), latency(50), latency(99), latency(100), number(s.Failed-s.Unconfirmed)))
 	}
 	Item(w, "", "The times are the latencies of acknowledged writes. A failed write got an error or timed out, so nothing was promised for it.",
-		ifAny(unconfirmed, "Not counted: %s with acks=0, which asks for no acknowledgement.", count(unconfirmed, "write")))
+		ifAny(unconfirmed, "Not counted: %s with acks=0, which asks for no acknowledgement.", english.Plural(unconfirmed, "write", "")))
 }

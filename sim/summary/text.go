@@ -35,14 +35,6 @@ func Row(w io.Writer, label, text string) {
 
 func number(n int) string { return humanize.Comma(int64(n)) }
 
-// count returns a number with a noun whose plural ends in s.
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return number(n) + " " + noun
-}
-
 // ifAny formats its arguments if n is positive, and otherwise returns "".
 func ifAny(n int, format string, args ...any) string {
 	if n <= 0 {

@@ -57,8 +57,7 @@ func (c *client) roundTrip(req kmsg.Request, responseVersion int16) (kmsg.Respon
 func (c *client) receive(req kmsg.Request, responseVersion int16) (kmsg.Response, error) {
 	var header [8]byte
 	if _, err := io.ReadFull(c.conn, header[:]); err != nil {
-		var timeout net.Error
-		if errors.As(err, &timeout) && timeout.Timeout() {
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w: %w", errClosed, err)

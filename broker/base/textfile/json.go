@@ -204,8 +204,7 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 
 // valueError adds the line and the path to an error from decoding one value.
 func (w *walker) valueError(path string, err error) error {
-	var mismatch *json.UnmarshalTypeError
-	if errors.As(err, &mismatch) {
+	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		err = fmt.Errorf("expected %s, got %s", expected(mismatch.Type), strings.TrimPrefix(mismatch.Value, "number "))
 	}
 	return fmt.Errorf("line %d: %s%w", w.doc.lines[path], prefix(path), err)

@@ -101,8 +101,8 @@ func (t *T) fill(c net.Conn) int {
 }
 
 func timedOut(err error) bool {
-	var netErr net.Error
-	return errors.As(err, &netErr) && netErr.Timeout()
+	netErr, ok := errors.AsType[net.Error](err)
+	return ok && netErr.Timeout()
 }
 
 // within fails the case unless run returns within longTimeout.

@@ -5,14 +5,13 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/broker/base/testutil"
 )
 
 func TestRuntimeValueIsReplacedAndDeleted(t *testing.T) {
-	key := uuid.NewString()
+	key := uuid.New().String()
 	for _, value := range []string{"a long value", "short", ""} {
 		testutil.Must(t, disk{}.SetRuntimeValue(key, value))
 		if got := (disk{}).RuntimeValue(key); got != value {
@@ -25,7 +24,7 @@ func TestRuntimeValueIsReplacedAndDeleted(t *testing.T) {
 }
 
 func TestRuntimeValueDoesNotFollowALink(t *testing.T) {
-	key, target := uuid.NewString(), filepath.Join(t.TempDir(), "target")
+	key, target := uuid.New().String(), filepath.Join(t.TempDir(), "target")
 	testutil.Must(t, os.WriteFile(target, []byte("other"), 0o600))
 	testutil.Must(t, os.Symlink(target, runtimeFile(key)))
 	before := disk{}.RuntimeValue(key)
@@ -38,7 +37,7 @@ func TestRuntimeValueDoesNotFollowALink(t *testing.T) {
 }
 
 func TestRuntimeValueIsThatOfTheLastUser(t *testing.T) {
-	key := uuid.NewString()
+	key := uuid.New().String()
 	other := runtimeFile(key) + "0"
 	testutil.Must(t, os.WriteFile(other, []byte("other"), 0o644))
 	defer os.Remove(other)

@@ -8,7 +8,8 @@
 package logreport
 
 import (
-	"github.com/google/uuid"
+	"uuid"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

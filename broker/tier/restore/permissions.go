@@ -36,7 +36,7 @@ func (p *planner) checkPermissions(ctx context.Context) error {
 		}
 	}
 	err := retryRequest(ctx, func() error { return permission.Require(ctx, p.client, needs...) })
-	if errors.As(err, new(permission.Missing)) {
+	if _, ok := errors.AsType[permission.Missing](err); ok {
 		p.problemf("On the target, %v.", err)
 		return nil
 	}

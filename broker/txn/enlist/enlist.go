@@ -251,7 +251,6 @@ func (a *call) decode(txnResponse *kmsg.AddPartitionsToTxnResponseTransaction) [
 }
 
 func asError(code int16) *kerr.Error {
-	var known *kerr.Error
-	errors.As(kerr.ErrorForCode(code), &known)
+	known, _ := errors.AsType[*kerr.Error](kerr.ErrorForCode(code))
 	return known
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // A condition is why a node does not keep its replicas in sync. Its fields are formats for a list of
@@ -41,7 +43,7 @@ func (c *Cluster) explainOutOfSync(outOfSync []int32) (reason, remedy string) {
 		own := c.conditionOf(id)
 		alike := slices.DeleteFunc(slices.Clone(outOfSync), func(other int32) bool { return c.conditionOf(other) != own })
 		if alike[0] == id {
-			reasons = append(reasons, fmt.Sprintf(plural(len(alike), own.singular, own.plural), nodes(alike)))
+			reasons = append(reasons, fmt.Sprintf(english.PluralWord(len(alike), own.singular, own.plural), nodes(alike)))
 			remedies = append(remedies, fmt.Sprintf(own.remedy, nodes(alike)))
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/broker/base/quote"
 	"odradek/broker/metadata"
 )
@@ -66,7 +68,7 @@ func damage(d *Data) []Finding {
 		return []Finding{{Critical, "the metadata log is damaged, so the node may not start: " + d.Damage[i],
 			"Unless only its last entry is torn, follow \"The metadata log is damaged\" in docs/recovery.md. List all damage: odradek log verify " + quote.Shell(d.Path)}}
 	}
-	return []Finding{{Warning, fmt.Sprintf("files are damaged in %d %s, first %s", len(d.Damage), plural(len(d.Damage), "place", "places"), d.Damage[0]),
+	return []Finding{{Warning, fmt.Sprintf("files are damaged in %d %s, first %s", len(d.Damage), english.PluralWord(len(d.Damage), "place", "places"), d.Damage[0]),
 		"List all damage: odradek log verify " + quote.Shell(d.Path) + ". A starting node only truncates a damaged end of a log and rebuilds the indexes of a segment whose .index is missing or whose .txnindex is malformed. " +
 			"Other damage in sealed segments stays until the scrub reaches it, which rebuilds index files and copies records from other replicas. " +
 			"Until then, a wrong .txnindex gives read_committed consumers wrong records: to have it rebuilt at the start, delete the segment's .index file. " +
@@ -91,7 +93,7 @@ func strayLogs(d *Data) []Finding {
 	if len(d.Strays) == 0 {
 		return nil
 	}
-	return []Finding{{Advice, fmt.Sprintf("%d %s kept that the cluster's metadata does not assign to the node (%s)", len(d.Strays), plural(len(d.Strays), "log is", "logs are"), list(d.Strays)),
+	return []Finding{{Advice, fmt.Sprintf("%d %s kept that the cluster's metadata does not assign to the node (%s)", len(d.Strays), english.PluralWord(len(d.Strays), "log is", "logs are"), list(d.Strays)),
 		"Delete these directories if their records are not needed; odradek log dump shows the records"}}
 }
 

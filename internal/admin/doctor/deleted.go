@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/broker/base/quote"
 	"odradek/broker/metadata"
 )
@@ -46,8 +48,8 @@ func deletedTopics(c *Cluster) []Finding {
 	}
 	first := slices.MinFunc(c.Deleted, func(a, b Deleted) int { return a.Expires.Compare(b.Expires) })
 	return []Finding{{urgency,
-		fmt.Sprintf("%s %s can be restored until %s unless a disk runs low, and %s %.1f MiB of disk space", plural(len(names), "the deleted topic", "the deleted topics"), list(names),
-			first.Expires.UTC().Format(time.RFC3339), plural(len(names), "uses", "use"), float64(bytes)/(1<<20)),
+		fmt.Sprintf("%s %s can be restored until %s unless a disk runs low, and %s %.1f MiB of disk space", english.PluralWord(len(names), "the deleted topic", "the deleted topics"), list(names),
+			first.Expires.UTC().Format(time.RFC3339), english.PluralWord(len(names), "uses", "use"), float64(bytes)/(1<<20)),
 		"odradek changes shows who deleted what, and odradek undo --erase frees the space. If it was a mistake, run: odradek undo --topic " + quote.Shell(strings.Join(patterns, "|")) + " --replace"}}
 }
 

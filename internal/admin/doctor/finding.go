@@ -77,11 +77,3 @@ func nodes(ids []int32) string {
 	}
 	return "nodes " + list(names)
 }
-
-// plural returns the singular form if n is 1, and the plural form otherwise.
-func plural(n int, single, several string) string {
-	if n == 1 {
-		return single
-	}
-	return several
-}

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // Mirror is the latest report on a mirror topic or, if Topic is empty, of a mirror that can't start.
@@ -54,10 +56,10 @@ func stalledMirrors(c *Cluster) (found []Finding) {
 	for _, cause := range causes {
 		n := len(topics[cause])
 		if cause.Remedy == skippedRemedy {
-			cause.What = fmt.Sprintf("%d selected %s not mirrored (%s): %s", n, plural(n, "topic is", "topics are"), list(topics[cause]), cause.What)
+			cause.What = fmt.Sprintf("%d selected %s not mirrored (%s): %s", n, english.PluralWord(n, "topic is", "topics are"), list(topics[cause]), cause.What)
 		} else {
 			cause.What = fmt.Sprintf("%d mirror %s up to %v behind the source (%s): %s",
-				n, plural(n, "topic is", "topics are"), lags[cause].Round(time.Second), list(topics[cause]), cause.What)
+				n, english.PluralWord(n, "topic is", "topics are"), lags[cause].Round(time.Second), list(topics[cause]), cause.What)
 		}
 		found = append(found, cause)
 	}

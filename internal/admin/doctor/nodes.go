@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/broker/base/quote"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
@@ -52,7 +54,7 @@ func replicasWithoutBroker(c *Cluster) (found []Finding) {
 		if n.InQuorum {
 			cause, remedy = "does not have the broker role", "Add broker to its process.roles and restart it"
 		}
-		found = append(found, Finding{Warning, fmt.Sprintf("node %d %s, but still has %d %s (%s)", n.ID, cause, len(names), plural(len(names), "replica", "replicas"), list(names)),
+		found = append(found, Finding{Warning, fmt.Sprintf("node %d %s, but still has %d %s (%s)", n.ID, cause, len(names), english.PluralWord(len(names), "replica", "replicas"), list(names)),
 			fmt.Sprintf("%s, or move its replicas to other nodes: odradek cluster drain %d", remedy, n.ID)})
 	}
 	return found

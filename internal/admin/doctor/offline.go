@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/broker/protocol/problem"
 )
 
@@ -73,7 +75,7 @@ func noLeader(c *Cluster) (found []Finding) {
 		// Without a leader, no replica can catch up, so running nodes are not the cause.
 		down := slices.DeleteFunc(slices.Clone(outOfSync), c.isUp)
 		reason, remedy := c.explainOutOfSync(down)
-		each := plural(len(names), "", ", for each partition")
+		each := english.PluralWord(len(names), "", ", for each partition")
 		elect := fmt.Sprintf("odradek elect-leaders --election-type unclean --topic %s --partition %d", topic, first.Index)
 		giveUp := ". If the replicas are permanently lost, delete the topic"
 		if reassign := c.reassignCommand(topic, first); reassign != "" {
@@ -100,7 +102,7 @@ func noLeader(c *Cluster) (found []Finding) {
 			reason = "no running replica is known to have all records"
 			remedy = "Check " + c.nodesWithDirs(slices.Sorted(slices.Values(outOfSync))) + " for offline replicas, and for a start on an empty directory because a volume was not mounted. To continue with the newest available log instead" + each + ": " + elect
 		}
-		what := fmt.Sprintf("%d %s offline (%s): %s", len(names), plural(len(names), "partition is", "partitions are"), list(names), reason)
+		what := fmt.Sprintf("%d %s offline (%s): %s", len(names), english.PluralWord(len(names), "partition is", "partitions are"), list(names), reason)
 		found = append(found, Finding{Critical, what, remedy})
 	}
 	return found

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // partitions returns the names of the partitions for which bad is true, and the nodes that hold
@@ -37,14 +39,14 @@ func stalledPartitions(c *Cluster) (found []Finding) {
 	const remedy = "Restore the metadata quorum"
 	isUnreachable := func(id int32) bool { return c.node(id).Unreachable }
 	if names, _ := c.partitions(func(_ *Topic, p *Partition) bool { return isUnreachable(p.Leader) }); len(names) > 0 {
-		found = append(found, Finding{Critical, fmt.Sprintf("%d %s an unreachable leader (%s)", len(names), plural(len(names), "partition has", "partitions have"), list(names)), remedy})
+		found = append(found, Finding{Critical, fmt.Sprintf("%d %s an unreachable leader (%s)", len(names), english.PluralWord(len(names), "partition has", "partitions have"), list(names)), remedy})
 	}
 	names, _ := c.partitions(func(_ *Topic, p *Partition) bool {
 		return !isUnreachable(p.Leader) && slices.ContainsFunc(p.ISR, isUnreachable)
 	})
 	if len(names) > 0 {
 		found = append(found, Finding{Critical, fmt.Sprintf("%d %s can't acknowledge records with acks=all or acks=1, because an in-sync replica is unreachable (%s)",
-			len(names), plural(len(names), "partition", "partitions"), list(names)), remedy})
+			len(names), english.PluralWord(len(names), "partition", "partitions"), list(names)), remedy})
 	}
 	return found
 }
@@ -65,7 +67,7 @@ func belowMinInsync(c *Cluster) []Finding {
 		remedy += ". The replicas that a reassignment adds to " + list(growing) + " count toward the minimum: lower the topic's min.insync.replicas until it completes"
 	}
 	return []Finding{{Critical, fmt.Sprintf("%d %s records with acks=all, because the ISR is smaller than min.insync.replicas (%s): %s",
-		len(names), plural(len(names), "partition rejects", "partitions reject"), list(names), reason), remedy}}
+		len(names), english.PluralWord(len(names), "partition rejects", "partitions reject"), list(names), reason), remedy}}
 }
 
 func underReplicated(c *Cluster) []Finding {
@@ -76,7 +78,7 @@ func underReplicated(c *Cluster) []Finding {
 		return nil
 	}
 	reason, remedy := c.explainOutOfSync(outOfSync)
-	return []Finding{{Warning, fmt.Sprintf("%d %s under-replicated (%s): %s", len(names), plural(len(names), "partition is", "partitions are"), list(names), reason), remedy}}
+	return []Finding{{Warning, fmt.Sprintf("%d %s under-replicated (%s): %s", len(names), english.PluralWord(len(names), "partition is", "partitions are"), list(names), reason), remedy}}
 }
 
 // stuckMoves reports reassignments that can't make progress because a target node is down.
@@ -102,7 +104,7 @@ func stuckMoves(c *Cluster) []Finding {
 	names = slices.Compact(names)
 	slices.Sort(waiting)
 	reason, remedy := c.explainOutOfSync(waiting)
-	return []Finding{{Warning, fmt.Sprintf("%s (%s): %s", plural(len(names), "a reassignment is waiting to move a partition", "reassignments are waiting to move partitions"),
+	return []Finding{{Warning, fmt.Sprintf("%s (%s): %s", english.PluralWord(len(names), "a reassignment is waiting to move a partition", "reassignments are waiting to move partitions"),
 		list(names), reason),
 		remedy + ", or cancel the moves: odradek reassign --cancel --reassignment-json-file FILE"}}
 }
@@ -133,7 +135,7 @@ func fewReplicas(c *Cluster) []Finding {
 	if len(names) == 0 || len(c.Nodes) < 2 {
 		return nil
 	}
-	return []Finding{{Warning, fmt.Sprintf("%d %s a single replica, and %s lost if that disk fails (%s)", len(names), plural(len(names), "topic has", "topics have"), plural(len(names), "is", "are"), list(names)),
+	return []Finding{{Warning, fmt.Sprintf("%d %s a single replica, and %s lost if that disk fails (%s)", len(names), english.PluralWord(len(names), "topic has", "topics have"), english.PluralWord(len(names), "is", "are"), list(names)),
 		"Add replicas: odradek reassign --execute --reassignment-json-file FILE"}}
 }
 
@@ -142,7 +144,7 @@ func minInsyncOfOne(c *Cluster) []Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Finding{{Warning, fmt.Sprintf("%d %s min.insync.replicas=1 and several replicas: a record with acks=all may be on one disk only (%s)", len(names), plural(len(names), "topic has", "topics have"), list(names)),
+	return []Finding{{Warning, fmt.Sprintf("%d %s min.insync.replicas=1 and several replicas: a record with acks=all may be on one disk only (%s)", len(names), english.PluralWord(len(names), "topic has", "topics have"), list(names)),
 		"odradek config --alter --entity-type topics --entity-name " + names[0] + " --add-config min.insync.replicas=2"}}
 }
 
@@ -151,6 +153,6 @@ func uncleanElections(c *Cluster) []Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Finding{{Warning, fmt.Sprintf("%d %s electing leaders that lack acknowledged records (unclean.leader.election.enable: %s)", len(names), plural(len(names), "topic allows", "topics allow"), list(names)),
+	return []Finding{{Warning, fmt.Sprintf("%d %s electing leaders that lack acknowledged records (unclean.leader.election.enable: %s)", len(names), english.PluralWord(len(names), "topic allows", "topics allow"), list(names)),
 		"Unless losing these records is acceptable: odradek config --alter --entity-type topics --entity-name " + names[0] + " --add-config unclean.leader.election.enable=false"}}
 }

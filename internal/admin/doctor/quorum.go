@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 )
 
 // voterSilence is how long a voter may be silent before it counts as lost. It is much longer than
@@ -27,7 +29,7 @@ func noController(c *Cluster) []Finding {
 			"Check that a majority of its voters run and can reach each other's controller listeners, and read their logs: a voter that was declared restored waits for all others"}}
 	}
 	return []Finding{{Critical,
-		fmt.Sprintf("the metadata quorum has no majority that can be reached from here, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), plural(len(missing), "is", "are"), list(missing), effect),
+		fmt.Sprintf("the metadata quorum has no majority that can be reached from here, as %d of %d voters %s unreachable (%s): %s", len(missing), len(c.Voters), english.PluralWord(len(missing), "is", "are"), list(missing), effect),
 		"Start these voters with their volumes mounted, or restore the network to them. They may be working without the nodes that respond here, " +
 			"so run doctor on their machines too. Only if their disks are lost permanently, follow docs/recovery.md on a surviving node: odradek quorum recover --data DIR"}}
 }
@@ -86,7 +88,7 @@ func lostVoters(c *Cluster) (found []Finding) {
 		}
 	}
 	more := (len(c.Voters)-1)/2 - len(lost)
-	effect := fmt.Sprintf("the quorum survives %d more %s", more, plural(more, "failure", "failures"))
+	effect := fmt.Sprintf("the quorum survives %d more %s", more, english.PluralWord(more, "failure", "failures"))
 	if more <= 0 {
 		effect = "the next failure blocks all metadata changes"
 	}

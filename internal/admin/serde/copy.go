@@ -136,7 +136,7 @@ func (c *copier) findExtras(theirs, ours []storedVersion) {
 
 // tolerate records a registry's rejection of one item as a problem. It returns any other error.
 func (c *copier) tolerate(item any, err error) error {
-	if !errors.As(err, new(*RegistryError)) {
+	if _, ok := errors.AsType[*RegistryError](err); !ok {
 		return err
 	}
 	c.Problems = append(c.Problems, fmt.Sprintf("%v: %v", item, err))
@@ -250,7 +250,7 @@ func (c *copier) isSame(ctx context.Context, theirs, ours storedVersion) (bool, 
 		return theirs.ID == ours.ID, nil
 	}
 	found, err := c.target.fetch(ctx, http.MethodPost, "/subjects/"+url.PathEscape(ours.Subject)+withDeleted, requestBody(query))
-	if errors.As(err, new(*RegistryError)) {
+	if _, ok := errors.AsType[*RegistryError](err); ok {
 		return false, nil
 	}
 	return found.ID == theirs.ID, err

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -59,7 +59,7 @@ func (c *Codec) Encoder(ctx context.Context, part Part, selected Selection) (*En
 	}
 	e := &Encoder{pool: c.pool, part: part, identifier: SchemaID{ID: s.ID}.bytes(), inHeader: selected.InHeader}
 	if selected.InHeader {
-		if s.GUID == uuid.Nil {
+		if s.GUID == uuid.Nil() {
 			return nil, errors.New("the registry does not report schema GUIDs, which a schema ID header needs")
 		}
 		e.identifier = SchemaID{GUID: s.GUID}.bytes()

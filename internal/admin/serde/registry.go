@@ -9,8 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/internal/registry/schema"
 )

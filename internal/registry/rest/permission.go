@@ -4,8 +4,8 @@ import (
 	"iter"
 	"net/http"
 	"strconv"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"

@@ -12,8 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // Reference identifies a schema that another schema uses.

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"math"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/tidwall/btree"
 )
 

@@ -6,8 +6,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 )
 
 // latest is the version number that denotes the newest version.

@@ -21,8 +21,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf16"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/chaos"

@@ -3,8 +3,8 @@ package answers
 import (
 	"fmt"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/sim/requests"

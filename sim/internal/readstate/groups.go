@@ -6,10 +6,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"uuid"
 
 	"odradek/sim/simstate"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -9,8 +9,8 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,7 +53,7 @@ func (d disk) readLog(logDirs []string, p simstate.TopicPartition, topicID uuid.
 	for _, logDir := range logDirs {
 		dir := logDir + "/" + p.Name()
 		owner := d.content(dir, "partition.metadata")
-		if owner != nil && topicID != uuid.Nil && !bytes.Contains(owner, base64.RawURLEncoding.AppendEncode(nil, topicID[:])) {
+		if owner != nil && topicID != uuid.Nil() && !bytes.Contains(owner, base64.RawURLEncoding.AppendEncode(nil, topicID[:])) {
 			continue
 		}
 		var log *partitionLog

@@ -4,8 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"

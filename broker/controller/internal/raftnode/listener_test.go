@@ -5,8 +5,7 @@ import (
 	"io"
 	"testing"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"odradek/broker/env/memenv"
 )

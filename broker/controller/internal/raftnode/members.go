@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 )
 

@@ -18,8 +18,8 @@ import (
 // serviceError returns the S3 error document that err stands for. The client also makes up codes
 // from the status alone, such as NoSuchKey for any proxy's 404 page. Those have no XMLName.
 func serviceError(err error) (response minio.ErrorResponse, ok bool) {
-	ok = errors.As(err, &response) && response.XMLName.Local == "Error"
-	return response, ok
+	response, ok = errors.AsType[minio.ErrorResponse](err)
+	return response, ok && response.XMLName.Local == "Error"
 }
 
 // explain translates an error of the client into one that names the setting to check.

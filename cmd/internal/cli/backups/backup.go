@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"odradek/broker/tier/backup"
@@ -50,7 +51,9 @@ func nowCommand() *cobra.Command {
 		}
 		defer client.Close()
 		progress := newProgress(command)
-		report, err := backup.Now(command.Context(), client, o, func(pending int64) { progress.printf("waiting for the upload of %s", count(int(pending), "partition")) })
+		report, err := backup.Now(command.Context(), client, o, func(pending int64) {
+			progress.printf("waiting for the upload of %s", english.Plural(int(pending), "partition", ""))
+		})
 		if err != nil {
 			return err
 		}
@@ -108,17 +111,9 @@ func printReport(out io.Writer, r *backup.Report) error {
 
 func describe(s backup.Summary) string {
 	return strings.Join([]string{
-		fmt.Sprintf("%s (%d tiered)", count(s.Topics, "topic"), s.TieredTopics), "offsets of " + count(s.Groups, "group"), count(s.Settings, "setting"),
-		count(s.Users, "user"), count(s.ACLs, "ACL"), count(s.Quotas, "quota"), count(s.SchemaRecords, "schema record"),
+		fmt.Sprintf("%s (%d tiered)", english.Plural(s.Topics, "topic", ""), s.TieredTopics), "offsets of " + english.Plural(s.Groups, "group", ""), english.Plural(s.Settings, "setting", ""),
+		english.Plural(s.Users, "user", ""), english.Plural(s.ACLs, "ACL", ""), english.Plural(s.Quotas, "quota", ""), english.Plural(s.SchemaRecords, "schema record", ""),
 	}, ", ")
-}
-
-// count returns a number with a noun in the singular or plural.
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }
 
 func size(bytes int64) string { return humanize.IBytes(uint64(bytes)) }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"odradek/broker/tier/backup"
@@ -84,6 +85,6 @@ func printRemoval(out io.Writer, plan *backup.Removal) error {
 	}
 	printLabeled(out, "Keeps", plan.Kept)
 	printLabeled(out, "Warning", append([]string{plan.Warning}, plan.Unreadable...))
-	_, err := fmt.Fprintf(out, "Deletes: %s and %s, unless the cluster writes to the store within %v.\n", count(len(plan.Topics), "topic"), count(plan.Backups, "backup"), plan.Wait)
+	_, err := fmt.Fprintf(out, "Deletes: %s and %s, unless the cluster writes to the store within %v.\n", english.Plural(len(plan.Topics), "topic", ""), english.Plural(plan.Backups, "backup", ""), plan.Wait)
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"odradek/broker/base/quote"
@@ -194,7 +195,7 @@ func verifyCommand() *cobra.Command {
 		}
 		progress := newProgress(command)
 		v, err := backup.Verify(command.Context(), s, backup.VerifyOptions{Series: series, Selector: o.cluster, Records: records, Progress: func(v *backup.Verification) {
-			progress.printf("verified %s, %s", count(v.Partitions, "partition"), size(v.Bytes))
+			progress.printf("verified %s, %s", english.Plural(v.Partitions, "partition", ""), size(v.Bytes))
 		}})
 		if err != nil {
 			return err
@@ -215,7 +216,7 @@ func verifyCommand() *cobra.Command {
 func printVerification(out io.Writer, v *backup.Verification, records bool) error {
 	printLabeled(out, "Note", v.Notes)
 	if v.Unreferenced > 0 {
-		fmt.Fprintf(out, "Note: no current manifest refers to %s (%s), as during uploads and deletions\n", count(v.Unreferenced, "object"), size(v.UnreferencedBytes))
+		fmt.Fprintf(out, "Note: no current manifest refers to %s (%s), as during uploads and deletions\n", english.Plural(v.Unreferenced, "object", ""), size(v.UnreferencedBytes))
 	}
 	printLabeled(out, "Problem", v.Problems)
 	if v.CorruptBackups > 0 {

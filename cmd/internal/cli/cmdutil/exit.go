@@ -21,8 +21,7 @@ func ReportError(out io.Writer, err error, hint func(error) string) int {
 	if err == nil {
 		return 0
 	}
-	var exit ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[ExitError](err); ok {
 		if exit.Message != "" {
 			fmt.Fprintln(out, "odradek: "+exit.Message)
 		}

@@ -35,7 +35,7 @@ func mirrorPromoteCommand() *cobra.Command {
 			if !command.Flags().Changed("topics") {
 				// Any other failure must not hold up a failover. It leads to checkAhead's warning.
 				err := permission.Require(command.Context(), client, permission.OnTopic(mirror.HealthTopic, permission.Read)...)
-				if errors.As(err, new(permission.Missing)) {
+				if _, ok := errors.AsType[permission.Missing](err); ok {
 					return fmt.Errorf("nothing was promoted, because the source can't be checked: %w; to skip the check, select the topics, as with --topics '.*'", err)
 				}
 				fmt.Fprintln(command.ErrOrStderr(), "odradek: checking whether the source is running and ahead")

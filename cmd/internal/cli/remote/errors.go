@@ -178,8 +178,8 @@ func (e *rewordedError) Unwrap() error { return e.cause }
 // WithMessage replaces the generic description of a Kafka error code with the broker's message, if
 // there is one.
 func WithMessage(err error, message string) error {
-	var code *kerr.Error
-	if !errors.As(err, &code) || message == "" || message == code.Description {
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok || message == "" || message == code.Description {
 		return err
 	}
 	return Reword(code, code.Message+": "+message)

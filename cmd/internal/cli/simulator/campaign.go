@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
@@ -141,7 +142,7 @@ func (o *simOptions) printCampaignLines(out io.Writer, tally *sim.Tally, generat
 	}
 	for _, kind := range tally.Kinds() {
 		seeds := tally.ByKind[kind]
-		fmt.Fprintf(out, "%s: %s; replay the first: %s\n", kind, plural(len(seeds), "seed"), o.seedCommand(seeds[0]))
+		fmt.Fprintf(out, "%s: %s; replay the first: %s\n", kind, english.Plural(len(seeds), "seed", ""), o.seedCommand(seeds[0]))
 	}
 	if o.app.programs != nil && o.app.file.App.AllUnmodified() {
 		fmt.Fprintln(out, result.AppChecks(o.pipelines()))

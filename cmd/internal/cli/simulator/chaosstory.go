@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/chaos/apps/findings"
 	"odradek/chaos/apps/traffic"
 	"odradek/linearizability"
@@ -85,7 +87,7 @@ func storyOf(v reports.Violation, faults []reports.Fault) (story []traffic.Step)
 		if i < storyEventsMax/2 || i >= len(events)-storyEventsMax/2 {
 			add(e.At, e.Who, e.Words)
 		} else if i == storyEventsMax/2 {
-			add(e.At, "", "… "+plural(len(events)-storyEventsMax, "more event"))
+			add(e.At, "", "… "+english.Plural(len(events)-storyEventsMax, "more event", ""))
 		}
 	}
 	slices.SortStableFunc(story, func(a, b traffic.Step) int { return cmp.Compare(a.At, b.At) })

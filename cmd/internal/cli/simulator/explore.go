@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
@@ -115,7 +116,7 @@ func (o *simOptions) runExploration(command *cobra.Command, program *host.Progra
 	}
 	tally, _ := sim.Merge(records)
 	for _, kind := range tally.Kinds() {
-		fmt.Fprintf(out, "%s: %s\n", kind, plural(len(tally.ByKind[kind]), "simulation"))
+		fmt.Fprintf(out, "%s: %s\n", kind, english.Plural(len(tally.ByKind[kind]), "simulation", ""))
 	}
 	tally.PrintProbes(out)
 	fmt.Fprintf(out, "explored=%d passed=%d failed=%d unknown=%d mutated=%d states=%d corpus=%d universes_per_hour=%.0f\n",

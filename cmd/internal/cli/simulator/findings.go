@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/pflag"
 
 	"odradek/broker/base/quote"
@@ -165,7 +166,7 @@ func (e findingExamples) print(out io.Writer) {
 	var found []traffic.Finding
 	for _, kind := range slices.Sorted(maps.Keys(e)) {
 		f := e[kind].Finding
-		f.Text = fmt.Sprintf("%s; in seed %d, %s", plural(e[kind].seeds, "seed"), e[kind].seed, f.Text)
+		f.Text = fmt.Sprintf("%s; in seed %d, %s", english.Plural(e[kind].seeds, "seed", ""), e[kind].seed, f.Text)
 		found = append(found, f)
 	}
 	findings.Print(out, found)

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"odradek/chaos"
 	"odradek/chaos/result"
 )
@@ -14,25 +16,25 @@ import (
 func describePlan(out io.Writer, plan *chaos.Plan) {
 	phases, faults := plan.Phases, len(plan.Schedule)+result.AppFaults(plan)
 	fmt.Fprintf(out, "seed %d: %s, %s; %v calm, %v of faults, %v to heal, %v to read\n",
-		plan.Seed, plural(plan.Cluster.Nodes, "node"), plural(faults, "fault"), phases.Calm, phases.Faults, phases.Heal, phases.Read)
+		plan.Seed, english.Plural(plan.Cluster.Nodes, "node", ""), english.Plural(faults, "fault", ""), phases.Calm, phases.Faults, phases.Heal, phases.Read)
 	if plan.App != nil {
 		if incident := plan.App.Incident; incident != nil {
 			fmt.Fprintf(out, "incident: %s\n", incident.Name)
 		}
 		for _, s := range plan.App.AllServices() {
-			fmt.Fprintf(out, "%s: %s\n", s.Name, plural(s.Instances, "instance"))
+			fmt.Fprintf(out, "%s: %s\n", s.Name, english.Plural(s.Instances, "instance", ""))
 		}
 		for _, t := range plan.App.Topics {
-			fmt.Fprintf(out, "topic %s: %s\n", t.Name, plural(t.Partitions, "partition"))
+			fmt.Fprintf(out, "topic %s: %s\n", t.Name, english.Plural(t.Partitions, "partition", ""))
 		}
 		for _, input := range plan.App.Inputs {
-			fmt.Fprintf(out, "input to %s: %s\n", input.Topic, plural(input.Len(), "record"))
+			fmt.Fprintf(out, "input to %s: %s\n", input.Topic, english.Plural(input.Len(), "record", ""))
 		}
 		return
 	}
 	for _, t := range plan.Cluster.Topics {
-		fmt.Fprintf(out, "topic %s: %s of %s, min.insync.replicas %d", t.Name, plural(t.Partitions, "partition"),
-			plural(t.ReplicationFactor, "replica"), plan.Cluster.MinInsyncReplicas(t))
+		fmt.Fprintf(out, "topic %s: %s of %s, min.insync.replicas %d", t.Name, english.Plural(t.Partitions, "partition", ""),
+			english.Plural(t.ReplicationFactor, "replica", ""), plan.Cluster.MinInsyncReplicas(t))
 		if plan.Cluster.Durable(t) {
 			fmt.Fprint(out, ", acknowledged when synced")
 		}
@@ -47,7 +49,7 @@ func describePlan(out io.Writer, plan *chaos.Plan) {
 			is   bool
 			text string
 		}{
-			{p.Idempotent, "idempotent"}, {p.Keys > 0, plural(p.Keys, "key")}, {p.Linger > 0, "linger " + p.Linger.String()},
+			{p.Idempotent, "idempotent"}, {p.Keys > 0, english.Plural(p.Keys, "key", "")}, {p.Linger > 0, "linger " + p.Linger.String()},
 			{p.Compression != "" && p.Compression != "none", p.Compression}, {p.Profile != "", "profile " + string(p.Profile)},
 		} {
 			if word.is {
@@ -66,11 +68,4 @@ func printDropped(out io.Writer, parts []string) {
 	if len(parts) > 0 {
 		fmt.Fprintf(out, "parts of the plan that this run omits: %s\n", strings.Join(parts, ", "))
 	}
-}
-
-func plural(n int, word string) string {
-	if n != 1 {
-		word += "s"
-	}
-	return fmt.Sprintf("%d %s", n, word)
 }
