@@ -55,7 +55,7 @@ type Task struct {
 	StartNs  int64           `json:"start_ns,omitempty"`
 	UntilNs  int64           `json:"until_ns,omitempty"`
 	Seed     uint64          `json:"seed,omitempty"`
-	Number   int             `json:"number,omitempty"` // number of a group member or app instance
+	Number   int             `json:"number,omitempty"` // number of a group member
 	Cluster  chaos.Cluster   `json:"cluster,omitzero"`
 	Producer *chaos.Producer `json:"producer,omitempty"`
 	Consumer *chaos.Consumer `json:"consumer,omitempty"`
@@ -93,11 +93,8 @@ type Task struct {
 	// Migration is for RoleMigrator, and PeerSeeds are the brokers of the second cluster.
 	Migration *chaos.Migration `json:"migration,omitempty"`
 	PeerSeeds []string         `json:"peer_seeds,omitempty"`
-	// The following fields are for apps. HealedNs is when the last fault ends, relative to the
-	// start of the simulation.
-	Instances int      `json:"instances,omitempty"`
-	AppArgs   []string `json:"app_args,omitempty"`
-	HealedNs  int64    `json:"healed_ns,omitempty"`
+	// HealedNs is when the last fault ends, relative to the start of the simulation, for RoleMigrator.
+	HealedNs int64 `json:"healed_ns,omitempty"`
 	// Inputs and InputTopics are for RoleInput, which reads from its standard input what share of
 	// the records it may send.
 	Inputs      []chaos.Input    `json:"inputs,omitempty"`

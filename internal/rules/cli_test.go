@@ -64,7 +64,17 @@ func TestOnlyTheImportCommandDependsOnCompose(t *testing.T) {
 // The first `make sim` waits for odradek-sim to compile, so it must not depend on these large
 // packages, even indirectly.
 func TestSimulatorOmitsPackagesThatItDoesNotNeed(t *testing.T) {
-	unneeded := []string{"broker/replica", "internal/console", "internal/registry", "sim/mutants", "google.golang.org/protobuf", "go/types"}
+	forbidDependencies(t, "cmd/odradek-sim", "broker/replica", "internal/console", "internal/registry", "sim/mutants", "google.golang.org/protobuf", "go/types")
+}
+
+// Every simulated service of a user compiles what sim/app depends on.
+func TestAppPackageOmitsTheHarness(t *testing.T) {
+	forbidDependencies(t, "sim/app", "chaos", "linearizability", "sim/guest", "internal")
+}
+
+// forbidDependencies fails the test if root imports a package within unneeded, even indirectly.
+func forbidDependencies(t *testing.T, root string, unneeded ...string) {
+	t.Helper()
 	imports := map[string][]string{}
 	for _, s := range sources(t) {
 		if !s.isTest {
@@ -78,13 +88,13 @@ func TestSimulatorOmitsPackagesThatItDoesNotNeed(t *testing.T) {
 			return
 		}
 		seen[pkg] = true
-		if slices.ContainsFunc(unneeded, func(dir string) bool { return within(pkg, dir) }) {
-			t.Errorf("odradek-sim may not depend on %s: %s", pkg, chain+pkg)
+		if within(pkg, unneeded...) {
+			t.Errorf("%s may not depend on %s: %s", root, pkg, chain+pkg)
 			return
 		}
 		for _, path := range imports[pkg] {
 			visit(strings.TrimPrefix(path, "odradek/"), chain+pkg+" imports ")
 		}
 	}
-	visit("cmd/odradek-sim", "")
+	visit(root, "")
 }

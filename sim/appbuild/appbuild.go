@@ -59,11 +59,11 @@ func Build(ctx context.Context, dir, output string) error {
 	return err
 }
 
-// ExpectsTask reports whether a WebAssembly program reads a guest.Task from its command line, as
+// ExpectsTask reports whether a WebAssembly program reads an app.Task from its command line, as
 // those that use package sim/app do. Every Go program contains the names of its functions, even if
 // its symbols were stripped.
 func ExpectsTask(wasm []byte) bool {
-	return bytes.Contains(wasm, []byte("odradek/sim/guest.ParseArgs"))
+	return bytes.Contains(wasm, []byte("odradek/sim/app.newInstance"))
 }
 
 // toolchain is the Go installation that builds a program. The fields are those of go env.

@@ -117,13 +117,13 @@ func (a *apps) addApp() error {
 	return a.addExternal()
 }
 
-// task returns the task of an instance of the plan's app. Its deadline only applies to programs that
-// were built with an earlier release of package app; the others run until SIGTERM.
-func (a *apps) task(in chaos.Instance) guest.Task {
-	task := a.Tasks.Client(guest.RoleApp, in.Name, a.Plan.Phases.End()-parts.FinalMargin)
-	task.Number, task.Instances, task.AppArgs, task.HealedNs = in.Number, in.Service.Instances, in.Service.Args, int64(a.Plan.Phases.FaultsEnd())
-	task.Cluster = chaos.Cluster{}
-	return task
+// task returns the task of an instance of the plan's app.
+func (a *apps) task(in chaos.Instance) app.Task {
+	client := a.Tasks.Client(guest.RoleApp, in.Name, 0)
+	return app.Task{
+		Number: in.Number, Instances: in.Service.Instances, Args: in.Service.Args,
+		Seeds: client.Seeds, StartNs: client.StartNs, HealedNs: int64(a.Plan.Phases.FaultsEnd()),
+	}
 }
 
 // start starts the dependencies, which then launch the instances, and the input client.
@@ -142,7 +142,7 @@ func (a *apps) addInstance(spec chaos.Instance) error {
 	}
 	values := a.placeholders(spec.Name)
 	spec.Service.Args = expandAll(values, spec.Service.Args)
-	args := a.task(spec).Args()
+	args := a.task(spec).CommandLine()
 	if spec.Service.Unmodified {
 		args = append([]string{spec.Service.Name}, spec.Service.Args...)
 	}
