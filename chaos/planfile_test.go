@@ -226,7 +226,7 @@ func TestReadPlanRejectsMalformedFiles(t *testing.T) {
 		{"another version first", `{"odradek_plan": 2, "new_field": 1}`, "odradek_plan 2 is not supported: this program reads version 1"},
 		{"unknown field at the top", `{"odradek_plan": 1, "nodes": 3}`, `plan: line 1: unknown field "nodes"; valid fields: activity, app, branch, cluster,`},
 		{"two plans", good + good, "line 49"},
-		{"broken line", "{\n\"odradek_plan\": 1,\n]", "line 3"},
+		{"broken line", "{\n\"odradek_plan\": 1,\n]", "line 2: trailing comma"},
 		{"a value that is not allowed", strings.Replace(good, `"nodes": 5`, `"nodes": 500`, 1), "plan: line 11: cluster.nodes must be between 1 and 9, got 500"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -59,9 +59,6 @@ func ParseProperties(text string) ([]Property, error) {
 		if !utf8.ValidString(line) {
 			return nil, fmt.Errorf("%w: line %d: %w", ErrSyntax, number, textfile.ErrCodePage)
 		}
-		if strings.Contains(line, "\x00") {
-			return nil, fmt.Errorf("%w: line %d: there is a zero byte: the file is corrupt or is not text", ErrSyntax, number)
-		}
 		rawKey, rawValue := splitPair(line)
 		key, err := unescape(rawKey)
 		if err == nil {

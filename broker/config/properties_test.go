@@ -26,7 +26,7 @@ func TestParseProperties(t *testing.T) {
 		{"comments", "# x=y\n  ! z\n\n a=b", "a", "b"},
 		{"a mark and Windows' line ends", "\ufeff# x\r\na=b,\\\r\n  c\r\n", "a", "b,c"},
 		{"joined files", "#x\r\n\ufeffa=b", "a", "b"},
-		{"UTF-16", "a\x00=\x00\xe4\x00", "a", "ä"},
+		{"UTF-16", "\xff\xfea\x00=\x00\xe4\x00", "a", "ä"},
 		{"a comment in a code page", "# f\xfcr\na=b", "a", "b"},
 		{"carriage returns", "#x\r\na=b\r", "a", "b"},
 	} {
@@ -40,7 +40,7 @@ func TestParseProperties(t *testing.T) {
 	if _, err := ParseProperties("x=1\na=\\u00g0"); !errors.Is(err, ErrSyntax) || !strings.Contains(err.Error(), "line 2") {
 		t.Errorf("an invalid escape returned %v, want ErrSyntax in line 2", err)
 	}
-	for text, says := range map[string]string{"x=1\r\na=f\xfcr": "line 2: some characters are in a legacy code page", "x=1\na=\x00": "line 2: there is a zero byte", "PK\x03\x04": "a zip archive"} {
+	for text, says := range map[string]string{"x=1\r\na=f\xfcr": "line 2: some characters are in a legacy code page", "x=1\na=\x00": "line 2: there is a zero byte", "PK\x03\x04\x14\x00": "not text"} {
 		if _, err := ParseProperties(text); !errors.Is(err, ErrSyntax) || !strings.Contains(err.Error(), says) {
 			t.Errorf("ParseProperties(%q) returned %v, want ErrSyntax with %q", text, err, says)
 		}

@@ -26,7 +26,7 @@ var forbidden = map[string]func(name string) bool{
 // TestGuestCodeDoesIOOnlyThroughEnv checks all code that runs inside a guest, except broker/env.
 func TestGuestCodeDoesIOOnlyThroughEnv(t *testing.T) {
 	for _, s := range sources(t) {
-		// Only commands call textfile.ReadFile, and only tests lease ports.
+		// Only commands call textfile.Open, and only tests lease ports.
 		if !inGuest(s) || within(s.pkg, "broker/env", "broker/base/textfile", "broker/base/ports") {
 			continue
 		}

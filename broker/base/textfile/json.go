@@ -2,12 +2,15 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -23,8 +26,8 @@ const (
 	ExactFields
 )
 
-// A Document records the line of each field in a parsed JSON file.
-type Document struct{ lines map[string]int }
+// A Document is a parsed JSON file.
+type Document struct{ text []byte }
 
 // ParseJSON decodes the content of a JSON file into value. An error names the line, the field and
 // the expected type.
@@ -33,20 +36,20 @@ func ParseJSON(content []byte, value any, fields Fields) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	if at := indexInvalidUTF8(text); at >= 0 {
-		return nil, fmt.Errorf("line %d: %w", lineAt(text, at), ErrCodePage)
-	}
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, errors.New("the file is empty")
 	}
-	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
-		return nil, explain(text, err)
+	// The program writes these files with encoding/json, so values have that package's formats.
+	err = json.Unmarshal(text, value, jsonv1.DefaultOptionsV1(),
+		jsonv1.ReportErrorsWithLegacySemantics(false), jsontext.AllowInvalidUTF8(false),
+		json.RejectUnknownMembers(fields != AnyField), json.MatchCaseInsensitiveNames(fields != ExactFields))
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return nil, fmt.Errorf("line %d: %w", lineAt(text, syntax.ByteOffset), syntaxCause(text, syntax))
 	}
-	w := walker{text: text, in: json.NewDecoder(bytes.NewReader(text)), fields: fields, doc: &Document{map[string]int{}}}
-	if err := w.walk("", reflect.TypeOf(value).Elem()); err != nil {
-		return nil, err
+	if semantic, ok := errors.AsType[*json.SemanticError](err); ok {
+		return nil, fmt.Errorf("line %d: %w", lineAt(text, semantic.ByteOffset), valueCause(semantic))
 	}
-	return w.doc, json.Unmarshal(text, value)
+	return &Document{text}, err
 }
 
 // Locate adds the line number to an error that starts with the path of a field, such as "topics[2]:
@@ -55,19 +58,25 @@ func (d *Document) Locate(err error) error {
 	if err == nil {
 		return nil
 	}
-	number, path := 0, ""
+	offsets := map[string]int64{}
+	in := jsontext.NewDecoder(bytes.NewReader(d.text), jsontext.AllowDuplicateNames(true))
+	for _, end := in.ReadToken(); end == nil; _, end = in.ReadToken() {
+		if path := pathOf(in.StackPointer()); offsets[path] == 0 {
+			offsets[path] = in.InputOffset()
+		}
+	}
+	offset, path := int64(0), ""
 	for word := range strings.FieldsFuncSeq(err.Error(), func(r rune) bool { return r == ' ' || r == ':' || r == ',' }) {
-		path = join(path, word)
-		at, known := d.lines[path]
-		if !known {
+		path = strings.TrimPrefix(path+"."+word, ".")
+		if offsets[path] == 0 {
 			break
 		}
-		number = at
+		offset = offsets[path]
 	}
-	if number == 0 {
+	if offset == 0 {
 		return err
 	}
-	return fmt.Errorf("line %d: %w", number, err)
+	return fmt.Errorf("line %d: %w", lineAt(d.text, offset), err)
 }
 
 // syntaxHints explains common mistakes that the decoder reports only as an invalid character.
@@ -75,140 +84,52 @@ var syntaxHints = map[rune]string{
 	'/': "JSON has no comments", '#': "JSON has no comments", '`': "the text is enclosed in ``` marks: remove them",
 	'\'': "strings need double quotes", '“': `“ is a typographic quotation mark: write "`, '”': `” is a typographic quotation mark: write "`,
 	'„': `„ is a typographic quotation mark: write "`, '\u00a0': "found a no-break space: use an ordinary space",
-	'}': "trailing comma or missing value before }", ']': "trailing comma or missing value before ]",
+	',': "trailing comma or missing value",
 }
 
-// explain adds the line to a syntax error, and the likely cause if the invalid character reveals
-// it.
-func explain(text []byte, err error) error {
-	var syntax *json.SyntaxError
-	if !errors.As(err, &syntax) {
-		return err
+// syntaxCause returns the likely cause of a syntax error if the invalid character reveals it.
+func syntaxCause(text []byte, err *jsontext.SyntacticError) error {
+	char, size := utf8.DecodeRune(text[min(err.ByteOffset, int64(len(text))):])
+	if char == utf8.RuneError && size == 1 {
+		return ErrCodePage
 	}
-	char, size := utf8.DecodeLastRune(text[:syntax.Offset]) // Offset points after the character.
-	if hint, known := syntaxHints[char]; known && strings.HasPrefix(err.Error(), "invalid character") {
-		err = errors.New(hint)
+	if hint, known := syntaxHints[char]; known {
+		return errors.New(hint)
 	}
-	return fmt.Errorf("line %d: %w", lineAt(text, int(syntax.Offset)-size), err)
+	return err.Err
 }
 
-// walker traverses a JSON text together with the Go type that it is decoded into.
-type walker struct {
-	text   []byte
-	in     *json.Decoder
-	fields Fields
-	doc    *Document
+// valueCause describes a value that does not fit its field, without the names of Go types.
+func valueCause(err *json.SemanticError) error {
+	field, cause := err.JSONPointer, err.Err
+	switch {
+	case cause == json.ErrUnknownName:
+		field, cause = field.Parent(), fmt.Errorf("unknown field %q; valid fields: %s", field.LastToken(), fieldNames(err.GoType))
+	case cause == strconv.ErrSyntax, cause == strconv.ErrRange:
+		cause = fmt.Errorf("expected %s, got %s", expected(err.GoType), err.JSONValue)
+	case cause == nil:
+		cause = fmt.Errorf("expected %s, got %s", expected(err.GoType), kindNames[err.JSONKind])
+	}
+	if field == "" {
+		return cause
+	}
+	return fmt.Errorf("%s: %w", pathOf(field), cause)
 }
 
-// walk checks the next value against t. A nil type accepts any value.
-func (w *walker) walk(path string, t reflect.Type) error {
-	start := w.skip(int(w.in.InputOffset()))
-	w.doc.lines[path] = lineAt(w.text, start)
-	for t != nil && t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	kind := reflect.Invalid
-	if t != nil && !reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
-		kind = t.Kind()
-	}
-	switch opening := w.text[start]; {
-	case opening == '{' && (kind == reflect.Struct || kind == reflect.Map):
-		return w.object(path, t)
-	case opening == '[' && kind == reflect.Slice:
-		return w.array(path, t.Elem())
-	}
-	var value any = new(json.RawMessage)
-	if t != nil {
-		value = reflect.New(t).Interface()
-	}
-	if err := w.in.Decode(value); err != nil {
-		return w.valueError(path, err)
-	}
-	return nil
-}
-
-func (w *walker) object(path string, t reflect.Type) error {
-	if _, err := w.in.Token(); err != nil {
-		return err
-	}
-	for w.in.More() {
-		start := w.skip(int(w.in.InputOffset()))
-		name, err := w.in.Token()
-		if err != nil {
-			return err
-		}
-		field, known := w.field(t, name.(string))
-		if !known && w.fields != AnyField {
-			return fmt.Errorf("line %d: %sunknown field %q; valid fields: %s", lineAt(w.text, start), prefix(path), name, strings.Join(slices.Sorted(maps.Keys(fieldsOf(t))), ", "))
-		}
-		if err := w.walk(join(path, name.(string)), field); err != nil {
-			return err
-		}
-	}
-	_, err := w.in.Token()
-	return err
-}
-
-func (w *walker) array(path string, element reflect.Type) error {
-	if _, err := w.in.Token(); err != nil {
-		return err
-	}
-	for i := 0; w.in.More(); i++ {
-		if err := w.walk(fmt.Sprintf("%s[%d]", path, i), element); err != nil {
-			return err
-		}
-	}
-	_, err := w.in.Token()
-	return err
-}
-
-// skip returns the offset of the next value, skipping white space and separators.
-func (w *walker) skip(at int) int {
-	for at < len(w.text)-1 && strings.IndexByte(" \t\r\n,:", w.text[at]) >= 0 {
-		at++
-	}
-	return at
-}
-
-func (w *walker) field(t reflect.Type, name string) (reflect.Type, bool) {
-	if t.Kind() == reflect.Map {
-		return t.Elem(), true
-	}
-	fields := fieldsOf(t)
-	if field, ok := fields[name]; ok || w.fields == ExactFields {
-		return field, ok
-	}
-	for other, field := range fields {
-		if strings.EqualFold(other, name) {
-			return field, true
-		}
-	}
-	return nil, false
-}
-
-// fieldsOf returns the types of a struct's fields by JSON name.
-func fieldsOf(t reflect.Type) map[string]reflect.Type {
-	fields := make(map[string]reflect.Type, t.NumField())
+// fieldNames lists the JSON names of a struct's fields.
+func fieldNames(t reflect.Type) string {
+	var names []string
 	for _, field := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		switch {
-		case !field.IsExported() || name == "-" || field.Anonymous && name == "":
-		case name == "":
-			fields[field.Name] = field.Type
-		default:
-			fields[name] = field.Type
+		if field.IsExported() && name != "-" && (name != "" || !field.Anonymous) {
+			names = append(names, cmp.Or(name, field.Name))
 		}
 	}
-	return fields
+	slices.Sort(names)
+	return strings.Join(names, ", ")
 }
 
-// valueError adds the line and the path to an error from decoding one value.
-func (w *walker) valueError(path string, err error) error {
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		err = fmt.Errorf("expected %s, got %s", expected(mismatch.Type), strings.TrimPrefix(mismatch.Value, "number "))
-	}
-	return fmt.Errorf("line %d: %s%w", w.doc.lines[path], prefix(path), err)
-}
+var kindNames = map[jsontext.Kind]string{'n': "null", 'f': "bool", 't': "bool", '"': "string", '0': "number", '{': "object", '[': "array"}
 
 func expected(t reflect.Type) string {
 	switch t.Kind() {
@@ -226,16 +147,15 @@ func expected(t reflect.Type) string {
 	return fmt.Sprintf("a %d-bit integer", t.Bits())
 }
 
-func prefix(path string) string {
-	if path == "" {
-		return ""
+// pathOf formats the pointer /topics/2/name as topics[2].name.
+func pathOf(field jsontext.Pointer) string {
+	var path strings.Builder
+	for token := range field.Tokens() {
+		if _, err := strconv.ParseUint(token, 10, 64); err == nil {
+			path.WriteString("[" + token + "]")
+		} else {
+			path.WriteString("." + token)
+		}
 	}
-	return path + ": "
-}
-
-func join(path, name string) string {
-	if path == "" {
-		return name
-	}
-	return path + "." + name
+	return strings.TrimPrefix(path.String(), ".")
 }

@@ -57,7 +57,7 @@ func TestParseOffsetsNamesCauseAndLine(t *testing.T) {
 		"t,0,5\nt,0,6\n":                  "line 2: t-0 has offset 6 here, and 5 in an earlier line",
 		"t,0,5\n\"t,1,6\nt,2,7\n":         `line 2: extraneous or missing "`,
 		"g,t,0,5\ngr\xfcn,t,0,5\n":        "line 2: some characters are in a legacy code page",
-		"PK\x03\x04":                      "zip archive",
+		"PK\x03\x04\x14\x00":              "not text",
 	} {
 		if _, err := ParseOffsets([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got error %v, want %q", text, err, want)

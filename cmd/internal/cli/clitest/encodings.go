@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"odradek/broker/base/textfile"
 )
 
 // utf16LE is text as PowerShell writes it, without a byte order mark.
@@ -37,18 +39,19 @@ func CheckEncodings[T any](t *testing.T, content string, read func(name string) 
 	}
 	windows := strings.ReplaceAll(content, "\n", "\r\n")
 	for variant, content := range map[string]string{
-		"byte order mark":                "\ufeff" + content,
-		"CRLF":                           windows,
-		"UTF-16":                         utf16LE("\ufeff" + windows),
-		"UTF-16 without byte order mark": utf16LE(content),
-		"no final newline":               strings.TrimSuffix(content, "\n"),
-		"trailing empty lines":           content + "\n\r\n",
+		"byte order mark":      "\ufeff" + content,
+		"CRLF":                 windows,
+		"UTF-16":               utf16LE("\ufeff" + windows),
+		"no final newline":     strings.TrimSuffix(content, "\n"),
+		"trailing empty lines": content + "\n\r\n",
 	} {
 		if got, err := readAs(content); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v and error %v, want %+v", variant, got, err, want)
 		}
 	}
-	if _, err := readAs("PK\x03\x04"); err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), "zip archive") {
-		t.Errorf("zip archive: got error %v, want one that names the file and its type", err)
+	for variant, content := range map[string]string{"zip archive": "PK\x03\x04\x14\x00", "UTF-16 without byte order mark": utf16LE(content)} {
+		if _, err := readAs(content); err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), textfile.ErrNotText.Error()) {
+			t.Errorf("%s: got error %v, want one that names the file and reports that it is not text", variant, err)
+		}
 	}
 }

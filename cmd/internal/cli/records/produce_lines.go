@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -136,7 +137,11 @@ func (p *lineProducer) fail(line int, err error) {
 
 // readLines sends every line until one fails or ctx ends.
 func (p *lineProducer) readLines(ctx context.Context, input io.Reader) error {
-	lines := bufio.NewScanner(textfile.NewDataReader(input))
+	// A terminal sends no byte order mark, and waiting for one would delay a short first line.
+	if file, ok := input.(*os.File); !ok || !cmdutil.IsTerminal(file) {
+		input = textfile.NewDataReader(input)
+	}
+	lines := bufio.NewScanner(input)
 	lines.Buffer(make([]byte, 1<<20), lineBytesMax)
 	number := 0
 	for lines.Scan() {
