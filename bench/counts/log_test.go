@@ -57,7 +57,7 @@ func (l *storedLog) add(producerID int64, transactional bool) {
 	b.Append(record.Record{Timestamp: l.timeOf(l.EndOffset())})
 	batch, err := b.Build()
 	l.must(err)
-	_, err = l.AppendCoordinator(batch, 0, 0)
+	_, err = l.Append(l.Admit(batch, commitlog.OriginCoordinator), 0, 0)
 	l.must(err)
 }
 
@@ -70,7 +70,7 @@ func (l *storedLog) fill(batches int) {
 func (l *storedLog) abort(producerID int64) {
 	marker, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort}, producerID, 0, l.timeOf(0))
 	l.must(err)
-	_, err = l.AppendMarker(marker, 0, false)
+	_, err = l.Append(l.Admit(marker, commitlog.OriginCoordinator), 0, 0)
 	l.must(err)
 }
 
@@ -104,7 +104,7 @@ func TestConsumerSeldomSearchesTheIndexFile(t *testing.T) {
 		content, err := batch.Build()
 		l.must(err)
 		for range batches {
-			_, err := l.AppendLeader(content, 0)
+			_, err := l.Append(l.Admit(content, commitlog.OriginClient), 0, 0)
 			l.must(err)
 		}
 		l.must(l.Close()) // like a checkpoint, this leaves the index in its file

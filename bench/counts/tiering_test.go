@@ -153,7 +153,7 @@ func tieredHistory(f *fixture, segments int) (upload func()) {
 		b.Append(record.Record{Timestamp: time.Now().UnixMilli()})
 		batch, err := b.Build()
 		testutil.Must(f, err)
-		_, err = log.AppendLeader(batch, 1)
+		_, err = log.Append(log.Admit(batch, commitlog.OriginClient), 1, 0)
 		testutil.Must(f, err)
 		time.Sleep(3500 * time.Millisecond)
 		if end := status().Tier.End; end != log.EndOffset() {

@@ -71,7 +71,8 @@ func (f *fakeEnlister) Ask(_ context.Context, r enlist.Request) []*kerr.Error {
 type fakePartition struct {
 	mu       sync.Mutex
 	appended [][]byte
-	together []int // the number of requests in each AppendEach call
+	together []int // the number of requests in each Append call
+	requests []replica.AppendRequest
 	// appendResult is returned immediately, except to appends with acks=-1 while held is set.
 	appendResult replica.AppendResult
 	held         bool
@@ -81,10 +82,8 @@ type fakePartition struct {
 	fetchResult replica.FetchResult
 	waiters     []*replica.Waiter
 
-	producers  []commitlog.ProducerInfo
-	guards     []commitlog.Guard
-	appendedBy []commitlog.Guard
-	mirrored   []replica.Mirrored
+	producers []commitlog.ProducerInfo
+	guards    []commitlog.Guard
 
 	deleted      []int64
 	deleteResult replica.DeleteResult
@@ -98,7 +97,17 @@ type fakePending struct{ expire func() }
 
 func (f fakePending) Expire() { f.expire() }
 
-func (f *fakePartition) Append(batches []byte, acks int16, done func(replica.AppendResult)) Pending {
+func (f *fakePartition) Append(requests []replica.AppendRequest) {
+	f.mu.Lock()
+	f.together = append(f.together, len(requests))
+	f.requests = append(f.requests, requests...)
+	f.mu.Unlock()
+	for i, r := range requests {
+		requests[i].Pending = f.append(r.Batches, r.Acks, r.Done)
+	}
+}
+
+func (f *fakePartition) append(batches []byte, acks int16, done func(replica.AppendResult)) Pending {
 	f.mu.Lock()
 	f.appended = append(f.appended, append([]byte(nil), batches...))
 	if !f.held || acks != -1 {
@@ -109,28 +118,6 @@ func (f *fakePartition) Append(batches []byte, acks int16, done func(replica.App
 	f.waiting = append(f.waiting, done)
 	f.mu.Unlock()
 	return fakePending{func() { f.completeAppends(failedAppend(kerr.RequestTimedOut)) }}
-}
-
-func (f *fakePartition) AppendEach(requests []replica.Produced, acks int16) {
-	f.together = append(f.together, len(requests))
-	for _, r := range requests {
-		f.Append(r.Batches, acks, r.Done)
-	}
-}
-
-func (f *fakePartition) AppendVerified(batches []byte, acks int16, guard commitlog.Guard, done func(replica.AppendResult)) Pending {
-	f.appendedBy = append(f.appendedBy, guard)
-	return f.Append(batches, acks, done)
-}
-
-func (f *fakePartition) AppendMarker(batch []byte, _ bool, done func(replica.AppendResult)) Pending {
-	return f.Append(batch, -1, done)
-}
-
-func (f *fakePartition) AppendMirrored(m replica.Mirrored, done func(replica.AppendResult)) *replica.PendingAppend {
-	f.mirrored = append(f.mirrored, m)
-	f.Append(m.Batches, -1, done)
-	return nil
 }
 
 // BeginVerification returns the configured guards in order, and then repeats the last one.

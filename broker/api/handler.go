@@ -50,13 +50,11 @@ type Replicas interface {
 
 // Partition is the part of *replica.Partition that handlers use; see there for the methods.
 type Partition interface {
-	Append(batches []byte, acks int16, done func(replica.AppendResult)) Pending
+	Append(requests []replica.AppendRequest)
 	Fetch(replica.FetchRequest) replica.FetchResult
 	Watch(w *replica.Waiter, isolation replica.Isolation, offset int64) Watch
 	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)
 	OffsetForLeaderEpoch(currentLeaderEpoch, epoch int32) (wire.EpochEndOffset, error)
-	AppendVerified(batches []byte, acks int16, guard commitlog.Guard, done func(replica.AppendResult)) Pending
-	AppendMarker(batch []byte, bumped bool, done func(replica.AppendResult)) Pending
 	BeginVerification(producerID int64, epoch int16) (guard commitlog.Guard, needed bool, err error)
 	Producers() ([]commitlog.ProducerInfo, error)
 	DeleteRecords(offset int64, done func(replica.DeleteResult)) Pending

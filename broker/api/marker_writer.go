@@ -65,7 +65,10 @@ func (w *markerWriter) append(position int, m coord.Marker, topic *metadata.Topi
 		w.codes.set(position, codeOf(err))
 		return
 	}
-	w.pending[position] = partition.AppendMarker(batch, m.Bumped, func(result replica.AppendResult) { w.codes.set(position, codeOf(result.Err)) })
+	done := func(result replica.AppendResult) { w.codes.set(position, codeOf(result.Err)) }
+	request := []replica.AppendRequest{{Batches: batch, Origin: m.Origin(), Acks: -1, Done: done}}
+	partition.Append(request)
+	w.pending[position] = request[0].Pending
 }
 
 // startTimeout starts the timer that expires the pending appends.

@@ -22,67 +22,42 @@ type producedPart struct {
 
 func (part *producedPart) done(result replica.AppendResult) { part.request.done(part.at, result) }
 
+func (part *producedPart) appendRequest() replica.AppendRequest {
+	return replica.AppendRequest{Batches: part.records, Acks: part.request.req.Acks, Done: part.done}
+}
+
 // appendAll appends parts to their partitions, preserving their order within each partition.
-// several is set if the parts come from more than one request. Parts for the same partition are
-// then appended with one write.
+// several is set if the parts come from more than one request. Parts with the same partition and
+// acks setting are then appended with one write, and none of them may be transactional.
 func appendAll(parts []producedPart, several bool) {
 	several = several && len(parts) <= matchedPartsMax
-	for i := range parts {
-		part := &parts[i]
-		switch {
-		case part.partition == nil: // appended together with an earlier part
-		case several:
-			appendTogether(parts[i:])
-		default:
-			part.append()
-		}
-	}
-}
-
-// append appends the records to their partition in a write of their own.
-func (part *producedPart) append() {
-	p := part.request
-	if p.verifications == nil {
-		p.pending = append(p.pending, part.partition.Append(part.records, p.req.Acks, part.done))
-	} else if v := p.verifications[part.at]; v.err != nil {
-		part.done(failedAppend(v.err))
-	} else {
-		p.pending = append(p.pending, part.partition.AppendVerified(part.records, p.req.Acks, v.guard, part.done))
-	}
-}
-
-// eachAppender is a Partition that can append several requests with one write, as
-// *replica.Partition can.
-type eachAppender interface {
-	AppendEach(requests []replica.Produced, acks int16)
-}
-
-// appendTogether appends parts[0] in one write with the later parts that have the same partition
-// and acks setting. It sets the partition field of those parts to nil to mark them as appended.
-// None of the parts may be transactional.
-func appendTogether(parts []producedPart) {
-	first := &parts[0]
+	// Partitions do not keep the slice, so all appends share it.
+	requests := make([]replica.AppendRequest, 0, 1)
 	var few [8]*producedPart
-	same := append(few[:0], first)
-	for i := range parts[1:] {
-		if next := &parts[1+i]; next.partition == first.partition && next.request.req.Acks == first.request.req.Acks {
-			same = append(same, next)
+	for i := range parts {
+		first := &parts[i]
+		partition := first.partition
+		if partition == nil { // appended together with an earlier part
+			continue
 		}
-	}
-	partition, ok := first.partition.(eachAppender)
-	if len(same) == 1 || !ok {
-		first.append()
-		return
-	}
-	requests := make([]replica.Produced, len(same))
-	for i, part := range same {
-		requests[i] = replica.Produced{Batches: part.records, Done: part.done}
-	}
-	partition.AppendEach(requests, first.request.req.Acks)
-	for i, part := range same {
-		if pending := requests[i].Pending; pending != nil {
-			part.request.pending = append(part.request.pending, pending)
+		same := append(few[:0], first)
+		requests = append(requests[:0], first.appendRequest())
+		if verifications := first.request.verifications; verifications != nil {
+			if err := verifications[first.at].err; err != nil {
+				first.done(failedAppend(err))
+				continue
+			}
+			requests[0].Guard = verifications[first.at].guard
 		}
-		part.partition = nil
+		for j := i + 1; several && j < len(parts); j++ {
+			if next := &parts[j]; next.partition == partition && next.request.req.Acks == first.request.req.Acks {
+				same, requests = append(same, next), append(requests, next.appendRequest())
+				next.partition = nil
+			}
+		}
+		partition.Append(requests)
+		for j, part := range same {
+			part.request.pending = append(part.request.pending, requests[j].Pending)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/commitlog"
 	"odradek/broker/protocol/placed"
 	"odradek/broker/replica"
 )
@@ -20,11 +21,6 @@ func (h *Handler) routeProduce(ctx context.Context, c call, req *kmsg.ProduceReq
 		return
 	}
 	h.produce(ctx, c, req)
-}
-
-// mirrorAppender is a Partition that supports mirror appends, as *replica.Partition does.
-type mirrorAppender interface {
-	AppendMirrored(m replica.Mirrored, done func(replica.AppendResult)) *replica.PendingAppend
 }
 
 // produceMirrored appends batches to mirror topics at the same offsets as in the source cluster
@@ -55,16 +51,17 @@ func (h *Handler) produceMirrored(c call, req *kmsg.ProduceRequest) {
 			if err == nil {
 				partition, err = h.partitionOf(topic, part.Partition)
 			}
-			mirror, canMirror := partition.(mirrorAppender)
-			if err == nil && !canMirror {
-				err = kerr.InvalidRequest
-			}
 			if err != nil {
 				p.done(at, failedAppend(err))
 				continue
 			}
-			batches := replica.Mirrored{Batches: part.Records, After: place.After, Start: place.Start}
-			p.pending = append(p.pending, mirror.AppendMirrored(batches, func(result replica.AppendResult) { p.done(at, result) }))
+			request := []replica.AppendRequest{{
+				Batches: part.Records, Origin: commitlog.OriginMirror, Acks: -1,
+				Source: replica.MirrorSource{After: place.After, Start: place.Start},
+				Done:   func(result replica.AppendResult) { p.done(at, result) },
+			}}
+			partition.Append(request)
+			p.pending = append(p.pending, request[0].Pending)
 		}
 	}
 	p.allStarted()

@@ -23,7 +23,7 @@ func TestMirrorProduceKeepsSourceOffsets(t *testing.T) {
 		return req
 	}
 	for version := int16(9); version <= 13; version++ {
-		h.a[0].mirrored = nil
+		h.a[0].requests = nil
 		parts := do[*kmsg.ProduceResponse](h, version, request()).Topics[0].Partitions
 		if parts[0].ErrorCode != 0 || parts[0].BaseOffset != 40 {
 			t.Errorf("v%d: got %+v, want base offset 40", version, parts[0])
@@ -34,7 +34,7 @@ func TestMirrorProduceKeepsSourceOffsets(t *testing.T) {
 		if parts[2].ErrorCode != kerr.InvalidRequest.Code {
 			t.Errorf("v%d: partition without the mirror field: got %+v, want INVALID_REQUEST", version, parts[2])
 		}
-		if m := h.a[0].mirrored; len(m) != 1 || m[0].After != 40 || m[0].Start != 3 || len(m[0].Batches) == 0 {
+		if m := h.a[0].requests; len(m) != 1 || m[0].Origin != commitlog.OriginMirror || m[0].Source.After != 40 || m[0].Source.Start != 3 || len(m[0].Batches) == 0 {
 			t.Errorf("v%d: appended %+v, want one append after offset 40 with start 3", version, m)
 		}
 	}

@@ -293,8 +293,8 @@ func TestProduceVerifiesTransaction(t *testing.T) {
 				t.Errorf("%s: got coordinator request %+v, want one for tx and topic a that only verifies before v12", test.name, r)
 			}
 		}
-		if test.want == nil && test.guards != nil && h.a[0].appendedBy[0] != test.guards[len(test.guards)-1] {
-			t.Errorf("%s: appended with guards %v, want the last guard", test.name, h.a[0].appendedBy)
+		if test.want == nil && test.guards != nil && h.a[0].requests[0].Guard != test.guards[len(test.guards)-1] {
+			t.Errorf("%s: appended with the guard %v, want the last one", test.name, h.a[0].requests[0].Guard)
 		}
 		if wrote := len(h.a[0].appended) > 0; wrote != (test.want == nil) {
 			t.Errorf("%s: appended = %v, want an append only on success", test.name, wrote)

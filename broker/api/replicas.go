@@ -1,7 +1,6 @@
 package api
 
 import (
-	"odradek/broker/commitlog"
 	"odradek/broker/metadata"
 	"odradek/broker/replica"
 )
@@ -28,18 +27,6 @@ func (m managerAdapter) Move(topic string, index int32, dir string) error {
 // partitionAdapter adapts a *replica.Partition to the Partition interface. It is a single pointer,
 // so converting it to an interface does not allocate.
 type partitionAdapter struct{ *replica.Partition }
-
-func (p partitionAdapter) Append(batches []byte, acks int16, done func(replica.AppendResult)) Pending {
-	return p.Partition.Append(batches, acks, done)
-}
-
-func (p partitionAdapter) AppendVerified(batches []byte, acks int16, guard commitlog.Guard, done func(replica.AppendResult)) Pending {
-	return p.Partition.AppendVerified(batches, acks, guard, done)
-}
-
-func (p partitionAdapter) AppendMarker(batch []byte, bumped bool, done func(replica.AppendResult)) Pending {
-	return p.Partition.AppendMarker(batch, bumped, done)
-}
 
 func (p partitionAdapter) DeleteRecords(offset int64, done func(replica.DeleteResult)) Pending {
 	return p.Partition.DeleteRecords(offset, done)

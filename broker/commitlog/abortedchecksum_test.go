@@ -13,7 +13,7 @@ import (
 // fillSegment appends plain records until the active segment is too large to scan for a fetch.
 func fillSegment(t *testing.T, l *Log) {
 	for batch := batchAt(t, 2000, 1000, nil); l.active().size < 2*fullScanBytesMax; {
-		_, err := l.AppendLeader(batch, 0)
+		_, err := produce(l, batch, 0)
 		must(t, err)
 	}
 }
@@ -53,7 +53,7 @@ func TestCommittedReadAfterRestartDoesNotScanSegments(t *testing.T) {
 		"sealed, crashed": seal,
 		"appended after a restart, crashed": func(t *testing.T, l *Log) {
 			must(t, l.Close())
-			_, err := openLog(t, l.disk, l.configuration()).AppendLeader(batchAt(t, 1, 1000, nil), 0)
+			_, err := produce(openLog(t, l.disk, l.configuration()), batchAt(t, 1, 1000, nil), 0)
 			must(t, err)
 		},
 		"rewritten after a restart": func(t *testing.T, l *Log) {
@@ -75,7 +75,7 @@ func TestCommittedReadAfterRestartDoesNotScanSegments(t *testing.T) {
 					}
 					marker, err := record.MarkerBatch(record.Marker{Type: outcome}, 1, 3, 1000)
 					must(t, err)
-					_, err = l.AppendMarker(marker, 0, false)
+					_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 					must(t, err)
 					prepare(t, l)
 					for restart := range 2 {
@@ -106,7 +106,7 @@ func TestTransactionIndexWithoutMatchingChecksumIsVerifiedOnce(t *testing.T) {
 
 			// A process that does not verify the index must not store its checksum.
 			l = openLog(t, disk, l.configuration())
-			_, err := l.AppendLeader(batchAt(t, 1, 1000, nil), 0)
+			_, err := produce(l, batchAt(t, 1, 1000, nil), 0)
 			must(t, errors.Join(err, l.Close()))
 
 			for _, wantScan := range []bool{true, false} {

@@ -31,7 +31,7 @@ func appendRounds(t *testing.T, l *Log, n, size int) {
 		marker, err := record.MarkerBatch(record.Marker{Type: []record.ControlType{record.ControlAbort, record.ControlCommit}[i%2]}, end%3, 0, 5)
 		must(t, err)
 		for _, batch := range []record.Batch{data, marker} {
-			_, err = l.AppendCoordinator(batch, int32(end/10), 0)
+			_, err = l.Append(l.Admit(batch, OriginCoordinator), int32(end/10), 0)
 			must(t, err)
 		}
 	}
@@ -202,7 +202,7 @@ func TestCheckpointerBoundsTails(t *testing.T) {
 			must(t, err)
 			logs = append(logs, l)
 			for range 2 * step.rounds {
-				_, err := l.AppendLeader(batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 2500)}) }), 0)
+				_, err := produce(l, batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 2500)}) }), 0)
 				must(t, err)
 			}
 			time.Sleep(10 * checkpointPause)
@@ -239,7 +239,7 @@ func TestCheckpointerWithManyShortTails(t *testing.T) {
 		}
 		for i, step := range []struct{ from, to, bytes, want int }{{0, 64, 4500, 0}, {0, 20, 700, 0}, {20, 21, 60_000, 21}} {
 			for _, l := range logs[step.from:step.to] {
-				_, err := l.AppendLeader(batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, step.bytes)}) }), 0)
+				_, err := produce(l, batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, step.bytes)}) }), 0)
 				must(t, err)
 			}
 			time.Sleep(10 * checkpointPause)
@@ -304,7 +304,7 @@ func TestCheckpointsOfARoundRunConcurrently(t *testing.T) {
 			logs = append(logs, l)
 		}
 		for _, l := range logs {
-			_, err := l.AppendLeader(batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 12_000)}) }), 0)
+			_, err := produce(l, batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 12_000)}) }), 0)
 			must(t, err)
 		}
 		synctest.Wait()

@@ -22,17 +22,6 @@ type AppendInfo struct {
 	Duplicate bool
 }
 
-// origin identifies the writer of batches, which determines how they are validated. It corresponds
-// to Kafka's AppendOrigin.
-type origin int8
-
-const (
-	originClient origin = iota
-	originCoordinator
-	originBumping // a coordinator whose markers bump the producer's epoch
-	originReplication
-)
-
 // appendSet describes validated batches that are about to be written.
 type appendSet struct {
 	batches      []byte // concatenated, as they are written
@@ -42,52 +31,25 @@ type appendSet struct {
 	hasGap       bool  // offsets are skipped before one of the batches
 }
 
-// AppendLeader appends a producer's concatenated batches at the end of the log. It modifies batches
-// in place to set the base offsets, the leader epoch and, if the topic uses it, the log append
-// time. It then writes them with one WriteAt. The caller may reuse the memory afterwards. Batches
-// whose codec differs from the topic's compression.type are converted first.
+// Append appends the batches that Admit or Combine returned at the end of the log, as its leader.
+// It modifies them in place to set the base offsets, the leader epoch and, if the topic uses it, the
+// log append time. It then writes them with one WriteAt. The caller may reuse the memory afterwards.
+//
+// The first batch of a transaction requires guard, the token that BeginVerification returned before
+// the transaction was verified with its coordinator. Pass 0 for other batches.
 //
 // Either all batches are appended or none. Errors: those of package record, ErrMessageTooLarge,
 // ErrRecordListTooLarge, ErrInvalidTimestamp, ErrOutOfOrderSequence, ErrInvalidProducerEpoch,
-// ErrInvalidTxnState, ErrStaleLeaderEpoch, ErrStorage, ErrClosed, and disk errors. After an error,
-// the log is unchanged.
-//
-// The first batch of a transaction is rejected with ErrInvalidTxnState; see AppendVerified.
-func (l *Log) AppendLeader(batches []byte, leaderEpoch int32) (AppendInfo, error) {
-	return l.appendLeader(batches, leaderEpoch, originClient, 0)
-}
-
-// AppendVerified is like AppendLeader, but also accepts the first batch of a transaction. guard is
-// the token that BeginVerification returned before the transaction was verified with its
-// coordinator.
-func (l *Log) AppendVerified(batches []byte, leaderEpoch int32, guard Guard) (AppendInfo, error) {
-	return l.appendLeader(batches, leaderEpoch, originClient, guard)
-}
-
-// AppendCoordinator is AppendLeader for records of a coordinator: control batches are allowed, and
-// sequence numbers are not checked. It can also return ErrCoordinatorFenced.
-func (l *Log) AppendCoordinator(batches []byte, leaderEpoch int32, guard Guard) (AppendInfo, error) {
-	return l.appendLeader(batches, leaderEpoch, originCoordinator, guard)
-}
-
-// AppendMarker is AppendCoordinator for a transaction marker. bumped means that the marker's
-// producer epoch is one higher than that of the transaction it ends (KIP-890). In that case, an
-// open transaction with the marker's own epoch must be a later transaction. The marker has then
-// arrived late, and is rejected with ErrInvalidProducerEpoch.
-func (l *Log) AppendMarker(marker record.Batch, leaderEpoch int32, bumped bool) (AppendInfo, error) {
-	from := originCoordinator
-	if bumped {
-		from = originBumping
+// ErrInvalidTxnState, ErrCoordinatorFenced, ErrStaleLeaderEpoch, ErrStorage, ErrClosed, and disk
+// errors. After an error, the log is unchanged. For OriginMirror, the errors and their effects are
+// those of AppendFollower.
+func (l *Log) Append(a Admitted, leaderEpoch int32, guard Guard) (AppendInfo, error) {
+	if a.from == OriginMirror {
+		return l.appendMirrored(a, leaderEpoch)
 	}
-	return l.appendLeader(marker, leaderEpoch, from, 0)
-}
-
-func (l *Log) appendLeader(batches []byte, leaderEpoch int32, from origin, guard Guard) (AppendInfo, error) {
-	return l.AppendAdmitted(l.admit(batches, from), leaderEpoch, guard)
-}
-
-// AppendAdmitted is AppendVerified for batches that Admit has checked.
-func (l *Log) AppendAdmitted(a Admitted, leaderEpoch int32, guard Guard) (AppendInfo, error) {
+	if a.combined != nil {
+		defer togetherBuffers.Put(a.combined)
+	}
 	l.writer.Lock()
 	defer l.writer.Unlock()
 	if err := l.usable(); err != nil {

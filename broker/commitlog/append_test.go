@@ -9,7 +9,7 @@ import (
 	"odradek/broker/record"
 )
 
-func TestAppendLeaderRejectsInvalidBatches(t *testing.T) {
+func TestAppendRejectsInvalidBatches(t *testing.T) {
 	const hour = 3_600_000
 	now := time.Now().UnixMilli()
 	control, err := record.MarkerBatch(record.Marker{}, 1, 0, now)
@@ -39,7 +39,7 @@ func TestAppendLeaderRejectsInvalidBatches(t *testing.T) {
 				c.MaxMessageBytes, c.SegmentBytes = 2_000, 9_000
 				c.MessageTimestampBeforeMaxMs, c.MessageTimestampAfterMaxMs = 2*hour, hour
 			})
-			_, err := l.AppendLeader(test.batches, 0)
+			_, err := produce(l, test.batches, 0)
 			wantErr(t, err, test.want)
 			if l.EndOffset() != 0 || l.Size() != 0 {
 				t.Errorf("after a rejected append: end offset %d and size %d, want an empty log", l.EndOffset(), l.Size())
@@ -57,16 +57,16 @@ func repeat(batch []byte, n int) (out []byte) {
 
 func TestLogAppendTime(t *testing.T) {
 	l, _ := newLog(t, func(c *Config) { c.MessageTimestampType = record.LogAppendTime })
-	_, err := l.AppendLeader(batchOf(t, 1, func(b *record.Builder) { b.TimestampType = record.LogAppendTime }), 0)
+	_, err := produce(l, batchOf(t, 1, func(b *record.Builder) { b.TimestampType = record.LogAppendTime }), 0)
 	wantErr(t, err, ErrInvalidTimestamp)
-	info, err := l.AppendLeader(batchAt(t, 2, 17, idempotent(1, 0, 0)), 0)
+	info, err := produce(l, batchAt(t, 2, 17, idempotent(1, 0, 0)), 0)
 	must(t, err)
 	batch := record.Batch(readAll(t, l, 0, 1<<20))
 	must(t, batch.Verify())
 	if batch.MaxTimestamp() != info.LogAppendTime || info.LogAppendTime < 1_000_000 || batch.TimestampType() != record.LogAppendTime {
 		t.Errorf("append returned %+v and stored max timestamp %d, want the same log append time in both", info, batch.MaxTimestamp())
 	}
-	again, err := l.AppendLeader(batchAt(t, 2, 17, idempotent(1, 0, 0)), 0)
+	again, err := produce(l, batchAt(t, 2, 17, idempotent(1, 0, 0)), 0)
 	must(t, err)
 	if !again.Duplicate || again.LogAppendTime != info.LogAppendTime {
 		t.Errorf("retry returned %+v, want a duplicate with the log append time of %+v", again, info)
@@ -76,7 +76,7 @@ func TestLogAppendTime(t *testing.T) {
 func TestAppendFollower(t *testing.T) {
 	leader, _ := newLog(t, nil)
 	for i := range 6 {
-		_, err := leader.AppendLeader(batchOf(t, 2, idempotent(4, 0, int32(2*i))), int32(i/2))
+		_, err := produce(leader, batchOf(t, 2, idempotent(4, 0, int32(2*i))), int32(i/2))
 		must(t, err)
 	}
 	data := readAll(t, leader, 0, 1<<20)
@@ -89,7 +89,7 @@ func TestAppendFollower(t *testing.T) {
 	if got := readAll(t, follower, 0, 1<<20); string(got) != string(data) {
 		t.Error("the follower's log differs from the leader's")
 	}
-	if info, err := follower.AppendLeader(batchOf(t, 2, idempotent(4, 0, 10)), 3); err != nil || !info.Duplicate || info.FirstOffset != 10 {
+	if info, err := produce(follower, batchOf(t, 2, idempotent(4, 0, 10)), 3); err != nil || !info.Duplicate || info.FirstOffset != 10 {
 		t.Errorf("retry after failover returned %+v, %v; want a duplicate at offset 10", info, err)
 	}
 	_, err = follower.AppendFollower(data)
@@ -132,7 +132,7 @@ func TestSegmentRollConditions(t *testing.T) {
 			l, disk := newLog(t, test.change)
 			start := time.Now().UnixMilli() - 60_000
 			for i := range 12 {
-				_, err := l.AppendLeader(batchAt(t, 1, start+int64(i)*1_000, nil), 0)
+				_, err := produce(l, batchAt(t, 1, start+int64(i)*1_000, nil), 0)
 				must(t, err)
 			}
 			if got := bases(l); len(got) != test.want {
@@ -151,7 +151,7 @@ func TestRollUsesClockWithoutTimestamps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newLog(t, func(c *Config) { c.SegmentMs = 1_000 })
 		for range 3 {
-			_, err := l.AppendLeader(batchAt(t, 1, record.NoTimestamp, nil), 0)
+			_, err := produce(l, batchAt(t, 1, record.NoTimestamp, nil), 0)
 			must(t, err)
 			time.Sleep(700 * time.Millisecond)
 		}
@@ -164,9 +164,9 @@ func TestRollUsesClockWithoutTimestamps(t *testing.T) {
 func TestSizeLimitsDoNotApplyToMarkers(t *testing.T) {
 	l, _ := newLog(t, func(c *Config) { c.MaxMessageBytes, c.SegmentBytes = 0, 14 })
 	for producer := range int64(2) {
-		_, err := l.AppendMarker(markerBatch(t, producer, false), 0, false)
+		_, err := l.Append(l.Admit(markerBatch(t, producer, false), OriginCoordinator), 0, 0)
 		must(t, err)
 	}
-	_, err := l.AppendCoordinator(batchOf(t, 1, nil), 0, 0)
+	_, err := l.Append(l.Admit(batchOf(t, 1, nil), OriginCoordinator), 0, 0)
 	wantErr(t, err, ErrRecordListTooLarge)
 }

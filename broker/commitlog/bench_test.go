@@ -38,7 +38,7 @@ func TestAppendDoesNotAllocate(t *testing.T) {
 					restamp(batch, sequence)
 					sequence += 100
 				}
-				if _, err := l.AppendLeader(batch, 1); err != nil {
+				if _, err := produce(l, batch, 1); err != nil {
 					t.Fatal(err)
 				}
 			})
@@ -89,7 +89,7 @@ func BenchmarkAppendLeader(b *testing.B) {
 			b.SetBytes(int64(len(batch)))
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := l.AppendLeader(batch, 1); err != nil {
+				if _, err := produce(l, batch, 1); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -105,7 +105,7 @@ func BenchmarkRead(b *testing.B) {
 			l := openReal(b)
 			batch := batchOf(b, 50, nil)
 			for range 20_000 {
-				if _, err := l.AppendLeader(batch, 1); err != nil {
+				if _, err := produce(l, batch, 1); err != nil {
 					b.Fatal(err)
 				}
 			}

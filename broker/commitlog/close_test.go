@@ -24,7 +24,7 @@ func countSyncs(disk *memenv.Disk, f func()) (n int) {
 func TestFsyncsOfClose(t *testing.T) {
 	l, disk := newLog(t, nil)
 	write := func(epoch int32) {
-		_, err := l.AppendLeader(batchOf(t, 1, func(b *record.Builder) {
+		_, err := produce(l, batchOf(t, 1, func(b *record.Builder) {
 			idempotent(1, 0, int32(l.EndOffset()))(b)
 			b.Append(record.Record{Value: make([]byte, fullScanBytesMax/2)})
 		}), epoch)

@@ -13,10 +13,10 @@ import (
 // validateRecords checks that the records of a produced batch are readable and satisfy the topic's
 // rules, and corrects the header to match them. It returns the batch recompressed with the topic's
 // codec, or nil if no conversion is needed. As in Kafka, markers are never converted.
-func validateRecords(batch record.Batch, from origin, cfg *Config, nowMs int64) (converted record.Batch, err error) {
+func validateRecords(batch record.Batch, from Origin, cfg *Config, nowMs int64) (converted record.Batch, err error) {
 	convert := cfg.Convert && cfg.Compression.Codec != batch.Codec() && !batch.IsControl()
 	rules := rulesFor(cfg, nowMs)
-	if !convert && (from != originClient || cfg.TrustProducers && rules.satisfiedBy(batch)) {
+	if !convert && (from != OriginClient || cfg.TrustProducers && rules.satisfiedBy(batch)) {
 		return nil, nil
 	}
 	var body []byte
@@ -37,7 +37,7 @@ func validateRecords(batch record.Batch, from origin, cfg *Config, nowMs int64) 
 	} else {
 		contents, err = batch.InspectLimited(producedMax, rules.recordMax)
 	}
-	if err == nil && from == originClient {
+	if err == nil && from == OriginClient {
 		err = rules.check(batch, body, contents)
 	}
 	if errors.Is(err, record.ErrCorrupt) {

@@ -25,7 +25,7 @@ func TestBatchesAreConvertedToTopicCodec(t *testing.T) {
 				idempotent(7, 2, 9)(b)
 				b.Codec = from
 			})
-			info, err := l.AppendLeader(sent, 4)
+			info, err := produce(l, sent, 4)
 			must(t, err)
 			got, _, err := record.Split(readAll(t, l, 2, 1<<20))
 			must(t, err)
@@ -37,7 +37,7 @@ func TestBatchesAreConvertedToTopicCodec(t *testing.T) {
 			}
 			// A retry of the original batch is recognized, and a follower stores the converted one
 			// unchanged.
-			if again, err := l.AppendLeader(sent, 4); err != nil || !again.Duplicate || again.FirstOffset != 2 {
+			if again, err := produce(l, sent, 4); err != nil || !again.Duplicate || again.FirstOffset != 2 {
 				t.Errorf("retry returned %+v, %v; want a duplicate at offset 2", again, err)
 			}
 			follower, _ := newLog(t, to(record.Codec((codec+1)%5)))
@@ -54,14 +54,14 @@ func TestConversionSkipsMarkersAndMatchingCodec(t *testing.T) {
 	l, _ := newLog(t, func(c *Config) { c.Convert, c.Compression = true, record.Compression{Codec: record.Gzip, Level: 9} })
 	gzipped := batchOf(t, 3, func(b *record.Builder) { b.Codec = record.Gzip })
 	body := slices.Clone(gzipped[record.HeaderSize:])
-	_, err := l.AppendLeader(gzipped, 0)
+	_, err := produce(l, gzipped, 0)
 	must(t, err)
 	if got := readAll(t, l, 0, 1<<20); !slices.Equal(got[record.HeaderSize:], body) {
 		t.Error("a batch that already had the topic's codec was recompressed")
 	}
 	marker, err := record.MarkerBatch(record.Marker{Type: record.ControlCommit}, 3, 0, 1)
 	must(t, err)
-	_, err = l.AppendCoordinator(marker, 0, 0)
+	_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 	must(t, err)
 	got, _, err := record.Split(readAll(t, l, 3, 1<<20))
 	must(t, err)
@@ -69,7 +69,7 @@ func TestConversionSkipsMarkersAndMatchingCodec(t *testing.T) {
 		t.Errorf("stored marker is %x, want an uncompressed control batch", got)
 	}
 	// A coordinator's batches are converted too, including all batches of one append.
-	_, err = l.AppendCoordinator(append(append([]byte{}, batchOf(t, 2, func(b *record.Builder) { b.Codec = record.Gzip })...), batchOf(t, 3, nil)...), 0, 0)
+	_, err = l.Append(l.Admit(append(append([]byte{}, batchOf(t, 2, func(b *record.Builder) { b.Codec = record.Gzip })...), batchOf(t, 3, nil)...), OriginCoordinator), 0, 0)
 	must(t, err)
 	if got := offsets(t, readAll(t, l, 4, 1<<20)); got != "4-5 6-8 " {
 		t.Errorf("got batches %s, want 4-5 6-8", got)
@@ -81,7 +81,7 @@ func TestConversionStampsTheLogAppendTime(t *testing.T) {
 		to(record.Zstd)(c)
 		c.MessageTimestampType = record.LogAppendTime
 	})
-	info, err := l.AppendLeader(batchAt(t, 2, 5_000, nil), 0)
+	info, err := produce(l, batchAt(t, 2, 5_000, nil), 0)
 	must(t, err)
 	got, _, err := record.Split(readAll(t, l, 0, 1<<20))
 	must(t, err)
@@ -123,13 +123,13 @@ func TestDecompressionBombsAreRejected(t *testing.T) {
 		"compacted, of a trusted producer": func(c *Config) { c.TrustProducers, c.Compacted = true, true },
 	} {
 		l, _ := newLog(t, change)
-		_, err := l.AppendLeader(bomb, 0)
+		_, err := produce(l, bomb, 0)
 		if !errors.Is(err, record.ErrTooLarge) || l.EndOffset() != 0 {
 			t.Errorf("%s: error %v and end offset %d, want ErrTooLarge and 0", name, err, l.EndOffset())
 		}
 	}
 	l, _ := newLog(t, func(c *Config) { c.TrustProducers = true })
-	_, err := l.AppendLeader(bomb, 0) // the records are not inspected
+	_, err := produce(l, bomb, 0) // the records are not inspected
 	must(t, err)
 }
 
@@ -138,14 +138,14 @@ func TestConvertedBatchesThatGrowTooLargeAreRejected(t *testing.T) {
 		to(record.None)(c)
 		c.MaxMessageBytes, c.SegmentBytes = 10_000, 10_000
 	})
-	_, err := l.AppendLeader(zeros(t, record.Gzip, 20_000), 0)
+	_, err := produce(l, zeros(t, record.Gzip, 20_000), 0)
 	wantErr(t, err, ErrMessageTooLarge)
 	batch := zeros(t, record.Gzip, 6_000)
-	_, err = l.AppendLeader(append(slices.Clone(batch), batch...), 0)
+	_, err = produce(l, append(slices.Clone(batch), batch...), 0)
 	wantErr(t, err, ErrRecordListTooLarge)
 	// The stored size counts, not the size that was sent.
 	disk.SetCapacity(4096)
-	_, err = l.AppendLeader(slices.Clone(batch), 0)
+	_, err = produce(l, slices.Clone(batch), 0)
 	if err == nil || l.EndOffset() != 0 {
 		t.Errorf("error %v and end offset %d, want an error and 0", err, l.EndOffset())
 	}
@@ -158,7 +158,7 @@ func TestMalformedRecordsWithValidChecksumAreInvalid(t *testing.T) {
 	bad := batchOf(t, 3, nil)
 	bad[record.HeaderSize] = 0x7f // the length of the first record
 	bad.SetCreateTime()           // computes the CRC
-	_, err := l.AppendLeader(bad, 0)
+	_, err := produce(l, bad, 0)
 	wantErr(t, err, record.ErrInvalid)
 	if errors.Is(err, record.ErrCorrupt) || l.EndOffset() != 0 {
 		t.Errorf("error %v and end offset %d, want no ErrCorrupt and 0", err, l.EndOffset())
@@ -176,7 +176,7 @@ func TestEachRecordTimestampIsValidated(t *testing.T) {
 	}
 	batch, err := b.Build()
 	must(t, err)
-	_, err = l.AppendLeader(batch, 0)
+	_, err = produce(l, batch, 0)
 	wantErr(t, err, ErrInvalidTimestamp)
 	var invalid *InvalidRecordsError
 	if !errors.As(err, &invalid) || !slices.Equal(invalid.Indexes, []int32{1, 3}) || invalid.Total != 2 {
@@ -187,7 +187,7 @@ func TestEachRecordTimestampIsValidated(t *testing.T) {
 	}
 	batch, err = b.Build()
 	must(t, err)
-	_, err = l.AppendLeader(batch, 0)
+	_, err = produce(l, batch, 0)
 	if !errors.As(err, &invalid) || len(invalid.Indexes) != invalidRecordsMax || invalid.Total != 3*invalidRecordsMax {
 		t.Errorf("%d of %d invalid records are listed, want a third", len(invalid.Indexes), invalid.Total)
 	}
@@ -196,7 +196,7 @@ func TestEachRecordTimestampIsValidated(t *testing.T) {
 // Kafka also clears the flag if the topic uses CreateTime.
 func TestProducerSetLogAppendTimeIsCleared(t *testing.T) {
 	l, _ := newLog(t, nil)
-	_, err := l.AppendLeader(batchAt(t, 2, 5_000, func(b *record.Builder) { b.TimestampType = record.LogAppendTime }), 0)
+	_, err := produce(l, batchAt(t, 2, 5_000, func(b *record.Builder) { b.TimestampType = record.LogAppendTime }), 0)
 	must(t, err)
 	got, _, err := record.Split(readAll(t, l, 0, 1<<20))
 	must(t, err)
@@ -210,7 +210,7 @@ func TestJitterRollsEarlier(t *testing.T) {
 	rolledAt := func(jitter int64) (first int64) {
 		l, _ := newLog(t, func(c *Config) { c.SegmentMs, c.SegmentJitterMs = 1_000, jitter })
 		for ms := range int64(1_200) {
-			_, err := l.AppendLeader(batchAt(t, 1, 5_000+ms, nil), 0)
+			_, err := produce(l, batchAt(t, 1, 5_000+ms, nil), 0)
 			must(t, err)
 			if len(l.Segments()) > 1 {
 				return ms
@@ -297,7 +297,7 @@ func TestRejectionAcquiresDecompressionSlotOnce(t *testing.T) {
 		to(record.LZ4)(c)
 		c.Compacted = true
 	})
-	_, err := l.AppendLeader(batchOf(t, 2, nil), 0)
+	_, err := produce(l, batchOf(t, 2, nil), 0)
 	wantErr(t, err, record.ErrInvalid)
 }
 
@@ -315,7 +315,7 @@ func TestOrdinaryBatchesDoNotWaitForLargeOnes(t *testing.T) {
 		}
 	}
 	l, _ := newLog(t, to(record.LZ4))
-	_, err = l.AppendLeader(batchOf(t, 2, nil), 0)
+	_, err = produce(l, batchOf(t, 2, nil), 0)
 	wantErr(t, err, nil)
 }
 
@@ -340,7 +340,7 @@ func TestCompressedRecordsAreLimitedInLength(t *testing.T) {
 					if length > limit && b.Codec != record.None {
 						want = record.ErrInvalid
 					}
-					if _, err := admit(batch, originClient, &cfg, 1e12); !errors.Is(err, want) {
+					if _, err := admit(batch, OriginClient, &cfg, 1e12); !errors.Is(err, want) {
 						t.Errorf("%s, %s: records of %d bytes with a limit of %d: got %v, want %v", name, b.Codec, length, limit, err, want)
 					}
 				}

@@ -313,7 +313,7 @@ func (u *crashModel) appendBatch(batch record.Batch) {
 	batch.SetPartitionLeaderEpoch(u.epoch)
 	kept := bytes.Clone(batch)
 	if u.do("append", crashOutcomes{appended: kept, cut: -1}, func() error {
-		_, err := u.log.AppendCoordinator(batch, u.epoch, 0)
+		_, err := u.log.Append(u.log.Admit(batch, OriginCoordinator), u.epoch, 0)
 		return err
 	}) {
 		u.batches, u.told, u.end = append(u.batches, kept), append(u.told, kept), record.Batch(kept).NextOffset()

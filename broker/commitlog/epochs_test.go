@@ -122,7 +122,7 @@ func TestTruncatePastTheEndDropsEpochsWithoutRecords(t *testing.T) {
 	if l.LastEpoch() != 5 {
 		t.Errorf("last epoch is %d, want 5", l.LastEpoch())
 	}
-	_, err := l.AppendLeader(batchOf(t, 1, nil), 4)
+	_, err := produce(l, batchOf(t, 1, nil), 4)
 	wantErr(t, err, ErrStaleLeaderEpoch)
 	appendBatch(t, l, 1, 6)
 	if epoch, end := l.EpochEndOffset(5); epoch != 5 || end != 3 {

@@ -28,14 +28,14 @@ func TestFailedWriteLeavesLogUnchanged(t *testing.T) {
 	appendBatch(t, l, 3, 1)
 	disk.SetCapacity(4096) // the log's one block
 	big := batchOf(t, 500, nil)
-	if _, err := l.AppendLeader(big, 2); err == nil {
+	if _, err := produce(l, big, 2); err == nil {
 		t.Fatal("no error from a full disk")
 	}
 	if got := offsets(t, readAll(t, l, 0, 1<<20)); l.EndOffset() != 3 || l.LastEpoch() != 1 || got != "0-2 " {
 		t.Errorf("end offset %d, epoch %d, batches %s; want 3, 1 and 0-2", l.EndOffset(), l.LastEpoch(), got)
 	}
 	disk.SetCapacity(0)
-	info, err := l.AppendLeader(big, 2)
+	info, err := produce(l, big, 2)
 	must(t, err)
 	if info.FirstOffset != 3 || l.LastEpoch() != 2 {
 		t.Errorf("append returned %+v, want first offset 3 in epoch 2", info)
@@ -51,11 +51,11 @@ func TestFailedWriteAndFailedTruncateFailTheLog(t *testing.T) {
 	l, disk := newLog(t, nil)
 	appendBatch(t, l, 3, 1)
 	breakOn(disk, func(op memenv.Op) bool { return op.Kind == memenv.OpWrite || op.Kind == memenv.OpTruncate })
-	_, err := l.AppendLeader(batchOf(t, 1, nil), 1)
+	_, err := produce(l, batchOf(t, 1, nil), 1)
 	wantErr(t, err, ErrStorage)
 	wantErr(t, err, errBroken)
 	disk.SetHook(nil)
-	_, err = l.AppendLeader(batchOf(t, 1, nil), 1)
+	_, err = produce(l, batchOf(t, 1, nil), 1)
 	wantErr(t, err, ErrStorage)
 	_, err = l.AppendFollower(batchOf(t, 1, nil))
 	wantErr(t, err, ErrStorage)
@@ -100,7 +100,7 @@ func TestLaterSyncDoesNotClearFailedSync(t *testing.T) {
 	if l.SyncedOffset() != 0 {
 		t.Errorf("synced offset is %d, want 0", l.SyncedOffset())
 	}
-	_, err := l.AppendLeader(batchOf(t, 1, nil), 1)
+	_, err := produce(l, batchOf(t, 1, nil), 1)
 	wantErr(t, err, ErrStorage)
 	must(t, l.Close())
 
@@ -121,7 +121,7 @@ func TestFailedRollLeavesLogUnchanged(t *testing.T) {
 	l, disk := newLog(t, func(c *Config) { c.SegmentBytes = 300 })
 	appendBatch(t, l, 5, 1)
 	breakOn(disk, func(op memenv.Op) bool { return op.Kind == memenv.OpOpen })
-	_, err := l.AppendLeader(batchOf(t, 5, nil), 1)
+	_, err := produce(l, batchOf(t, 5, nil), 1)
 	wantErr(t, err, errBroken)
 	disk.SetHook(nil)
 	if info := appendBatch(t, l, 5, 1); info.FirstOffset != 5 {
@@ -141,7 +141,7 @@ func TestDamagedFilesAreRebuilt(t *testing.T) {
 			t.Run(damage+" "+name, func(t *testing.T) {
 				l, disk := newLog(t, func(c *Config) { c.SegmentBytes = 1_500; c.IndexIntervalBytes = 200 })
 				for i := range 20 {
-					_, err := l.AppendLeader(batchOf(t, 2, idempotent(5, 0, int32(2*i))), int32(i/5))
+					_, err := produce(l, batchOf(t, 2, idempotent(5, 0, int32(2*i))), int32(i/5))
 					must(t, err)
 				}
 				must(t, l.AdvanceStart(1))
@@ -283,7 +283,7 @@ func TestLogRecoversFromFullDisk(t *testing.T) {
 		end := l.EndOffset()
 		disk.SetCapacity(disk.Used() + room%5*memenv.BlockSize)
 		for range 20 {
-			if _, err := l.AppendLeader(batchOf(t, 40, nil), 0); err != nil {
+			if _, err := produce(l, batchOf(t, 40, nil), 0); err != nil {
 				wantErr(t, err, env.ErrNoSpace)
 				refused++
 				break
@@ -386,20 +386,20 @@ func TestSliceReadErrorsAreReported(t *testing.T) {
 func TestCrashWhileATrustedSegmentIsSealed(t *testing.T) {
 	for countdown := 1; ; countdown++ {
 		l, disk := newLog(t, func(c *Config) { c.SegmentBytes, c.VerifyTransactions = 1_000, false })
-		_, err := l.AppendLeader(batchOf(t, 1, func(b *record.Builder) {
+		_, err := produce(l, batchOf(t, 1, func(b *record.Builder) {
 			idempotent(4, 0, 0)(b)
 			b.Transactional = true
 		}), 0)
 		must(t, err)
 		marker, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort}, 4, 0, 1)
 		must(t, err)
-		_, err = l.AppendCoordinator(marker, 0, 0)
+		_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 		must(t, err)
 		must(t, l.Close())
 		l = openLog(t, disk, l.configuration())
 		left := countdown
 		breakOn(disk, func(memenv.Op) bool { left--; return left < 0 })
-		_, _ = l.AppendLeader(batchOf(t, 30, nil), 0) // rolls
+		_, _ = produce(l, batchOf(t, 30, nil), 0) // rolls
 		again := openLog(t, disk.Kill(), l.configuration())
 		if aborted, err := again.AbortedTransactions(0, again.EndOffset()); err != nil || len(aborted) != 1 {
 			t.Fatalf("aborted transactions = %v after a crash at operation %d (error %v), want one", aborted, countdown, err)

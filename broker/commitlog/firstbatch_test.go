@@ -48,7 +48,7 @@ func TestSegmentThatIsOverwrittenWhileOpenIsDamaged(t *testing.T) {
 			l, disk := newLog(t, nil)
 			for range 2 {
 				must(t, l.sealUpTo(l.active().base))
-				_, err := l.AppendLeader(batchAt(t, 2, timestamp, nil), 0)
+				_, err := produce(l, batchAt(t, 2, timestamp, nil), 0)
 				must(t, err)
 			}
 			return l, disk
@@ -99,7 +99,7 @@ func TestNotesOfFirstBatchesFollowTheLog(t *testing.T) {
 		must(t, l.TruncateTo(l.EndOffset()-2))
 		for range 2 {
 			must(t, l.sealUpTo(l.active().base))
-			_, err := l.AppendLeader(batchAt(t, 2, 2000+i, nil), 0)
+			_, err := produce(l, batchAt(t, 2, 2000+i, nil), 0)
 			must(t, err)
 		}
 		must(t, l.AdvanceStart(l.EndOffset()-4))

@@ -110,7 +110,7 @@ func TestCorruptReadIsNeverPersisted(t *testing.T) {
 				batch, err = record.MarkerBatch(record.Marker{Type: record.ControlAbort}, 0, 0, 1_000)
 				must(t, err)
 			}
-			_, err := l.AppendCoordinator(batch, i/4, 0)
+			_, err := l.Append(l.Admit(batch, OriginCoordinator), i/4, 0)
 			must(t, err)
 		}
 		return l, disk

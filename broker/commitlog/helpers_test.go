@@ -79,7 +79,7 @@ func batchAt(t tester, n int, timestamp int64, change func(b *record.Builder)) r
 
 func appendBatch(t tester, l *Log, n int, epoch int32) AppendInfo {
 	t.Helper()
-	info, err := l.AppendLeader(batchOf(t, n, nil), epoch)
+	info, err := produce(l, batchOf(t, n, nil), epoch)
 	must(t, err)
 	return info
 }
@@ -143,4 +143,9 @@ func markerBatch(t tester, producerID int64, abort bool) record.Batch {
 	batch, err := record.MarkerBatch(record.Marker{Type: kind}, producerID, 0, time.Now().UnixMilli())
 	must(t, err)
 	return batch
+}
+
+// produce appends a producer's batches, without a guard.
+func produce(l *Log, batches []byte, leaderEpoch int32) (AppendInfo, error) {
+	return l.Append(l.Admit(batches, OriginClient), leaderEpoch, 0)
 }

@@ -17,7 +17,7 @@ func TestLookupsSurviveWrongIndexFiles(t *testing.T) {
 	var times []int64
 	for i := range int64(count) {
 		times = append(times, 1000+10*i+random.Int64N(40))
-		_, err := l.AppendLeader(batchAt(t, 1, times[i], nil), 0)
+		_, err := produce(l, batchAt(t, 1, times[i], nil), 0)
 		must(t, err)
 	}
 	must(t, l.sealUpTo(0))

@@ -273,7 +273,7 @@ func admissionOf(p *producer) admissionModel {
 }
 
 // admits applies a batch and reports whether the producer may append it.
-func (m *admissionModel) admits(b batchInfo, from origin) bool {
+func (m *admissionModel) admits(b batchInfo, from Origin) bool {
 	allowed := b.producerEpoch >= m.epoch
 	if b.control && !b.isMarker {
 		return allowed
@@ -286,7 +286,7 @@ func (m *admissionModel) admits(b batchInfo, from origin) bool {
 		m.coordinatorEpoch, m.inTransaction = b.marker.CoordinatorEpoch, false
 		return allowed
 	}
-	allowed = allowed && (b.transactional || !m.inTransaction) && (from != originClient || m.anySequence || b.firstSequence == m.nextSequence)
+	allowed = allowed && (b.transactional || !m.inTransaction) && (from != OriginClient || m.anySequence || b.firstSequence == m.nextSequence)
 	m.nextSequence, m.inTransaction = (b.lastSequence+1)&math.MaxInt32, b.transactional
 	return allowed
 }
@@ -298,10 +298,10 @@ func (au *audit) checkAdmission(a Admitted) error {
 		return nil
 	}
 	producers := map[int64]admissionModel{}
-	validated := a.from == originClient && !a.cfg.TrustProducers && a.cfg.MessageTimestampType == record.CreateTime
+	validated := a.from == OriginClient && !a.cfg.TrustProducers && a.cfg.MessageTimestampType == record.CreateTime
 	for batch := range eachBatch(a.batches) {
 		b := describeBatch(batch, 0)
-		if b.end > a.cfg.MaxMessageBytes && !b.control || a.from == originClient && b.control || validated && b.recordsLatestMs > 0 && b.latestMs != b.recordsLatestMs {
+		if b.end > a.cfg.MaxMessageBytes && !b.control || a.from == OriginClient && b.control || validated && b.recordsLatestMs > 0 && b.latestMs != b.recordsLatestMs {
 			return au.violated("commitlog/admission", "invalid batch %+v was accepted", b)
 		}
 		if b.producerID == record.NoProducerID {

@@ -20,7 +20,7 @@ func TestAssertionsFindWrongState(t *testing.T) {
 		return err
 	}
 	appendOne := func(l *Log) error {
-		_, err := l.AppendLeader(batchAt(t, 1, 1012, nil), 0)
+		_, err := produce(l, batchAt(t, 1, 1012, nil), 0)
 		return err
 	}
 	roll := func(l *Log) error { return l.sealUpTo(4) }
@@ -60,10 +60,12 @@ func TestAssertionsFindWrongState(t *testing.T) {
 			return err
 		}},
 		{"duplicate", func(l *Log) { l.producers.producers[3].batches[0].lastOffset = 7 }, func(l *Log) error {
-			_, err := l.AppendLeader(batchOf(t, 1, idempotent(3, 3, 0)), 0)
+			_, err := produce(l, batchOf(t, 1, idempotent(3, 3, 0)), 0)
 			return err
 		}},
-		{"admission", func(*Log) {}, func(l *Log) error { return l.audit.checkAdmission(l.Admit(batchOf(t, 1, idempotent(3, 3, 2)))) }},
+		{"admission", func(*Log) {}, func(l *Log) error {
+			return l.audit.checkAdmission(l.Admit(batchOf(t, 1, idempotent(3, 3, 2)), OriginClient))
+		}},
 		{"segment-rolls", func(l *Log) { l.active().sealed = true }, appendOne},
 		{"synced-is-durable", func(l *Log) { l.active().syncedSize = l.active().size }, func(l *Log) error { return l.Sync(12) }},
 		{"recovery-point", func(l *Log) { l.syncer.recovery.offset = 20 }, roll},
@@ -105,7 +107,7 @@ func TestViolationFailsOnlyTheOpenLog(t *testing.T) {
 	must(t, readErr)
 	syncErr := l.Sync(12)
 	_, readErr = l.Read(0, ReadLimits{})
-	_, appendErr := l.AppendLeader(batchOf(t, 1, nil), 0)
+	_, appendErr := produce(l, batchOf(t, 1, nil), 0)
 	_, abortedErr := l.AbortedTransactions(0, 10)
 	for i, err := range []error{syncErr, readErr, appendErr, abortedErr, l.TruncateTo(1)} {
 		if !invariant.IsViolation(err) || !errors.Is(err, ErrStorage) {

@@ -25,7 +25,7 @@ func TestAppendReadReopen(t *testing.T) {
 		t.Errorf("end offset is %d with batches %s, want 39", got, whole)
 	}
 	must(t, l.Close())
-	_, err := l.AppendLeader(batchOf(t, 1, nil), 2)
+	_, err := produce(l, batchOf(t, 1, nil), 2)
 	wantErr(t, err, ErrClosed)
 	wantErr(t, l.Sync(50), ErrClosed)
 
@@ -92,7 +92,7 @@ func TestFsyncCountOfCleanShutdown(t *testing.T) {
 				if test.producer {
 					batch = batchOf(t, 2, idempotent(l.EndOffset(), 0, 0))
 				}
-				_, err := l.AppendLeader(batch, 1)
+				_, err := produce(l, batch, 1)
 				must(t, err)
 			}
 			disk.SetHook(func(op memenv.Op) error {
@@ -124,7 +124,7 @@ func TestEmptyTimeIndex(t *testing.T) {
 			b.Append(record.Record{Timestamp: timestamp, Value: []byte("v")})
 			batch, err := b.Build()
 			must(t, err)
-			_, err = l.AppendLeader(batch, 0)
+			_, err = produce(l, batch, 0)
 			must(t, err)
 		}
 		must(t, l.Close())
@@ -186,7 +186,7 @@ func TestRecoveryIndexesLatestTimestamp(t *testing.T) {
 	l, disk := newLog(t, func(c *Config) { c.SegmentBytes, c.IndexIntervalBytes = 12_000, 5_000 })
 	l.syncer.background = func(func()) {} // the process ends before the segment is sealed
 	for at := time.Now().UnixMilli(); len(l.segments) == 1; at++ {
-		_, err := l.AppendLeader(batchAt(t, 10, at, nil), 0)
+		_, err := produce(l, batchAt(t, 10, at, nil), 0)
 		must(t, err)
 	}
 	s := l.segments[0]

@@ -13,18 +13,19 @@ import (
 // cluster assigns, and leaves space for mirrors of mirrors.
 const ForeignProducers = 1 << 40
 
-// AppendMirrored appends batches from another cluster's topic as the leader. They keep their
-// offsets, which must increase from the log's end. It overwrites their leader epochs and producer
-// IDs in batches itself. It returns the same errors as AppendFollower.
-func (l *Log) AppendMirrored(batches []byte, leaderEpoch int32) (AppendInfo, error) {
-	if err := localizeBatches(batches, leaderEpoch); err != nil {
-		return AppendInfo{}, err
+// appendMirrored implements Append for OriginMirror.
+func (l *Log) appendMirrored(a Admitted, leaderEpoch int32) (AppendInfo, error) {
+	if a.err != nil {
+		return AppendInfo{}, a.err
 	}
-	return l.AppendFollower(batches)
+	for batch := range eachBatch(a.batches) {
+		batch.SetPartitionLeaderEpoch(leaderEpoch)
+	}
+	return l.AppendFollower(a.batches)
 }
 
-// localizeBatches gives another cluster's batches a local leader epoch and local producer IDs.
-func localizeBatches(batches []byte, leaderEpoch int32) error {
+// localizeProducers gives another cluster's batches local producer IDs.
+func localizeProducers(batches []byte) error {
 	for rest := batches; len(rest) > 0; {
 		batch, tail, err := record.Split(rest)
 		if err == nil {
@@ -33,7 +34,6 @@ func localizeBatches(batches []byte, leaderEpoch int32) error {
 		if err != nil {
 			return err
 		}
-		batch.SetPartitionLeaderEpoch(leaderEpoch)
 		switch id := batch.ProducerID(); {
 		case id == record.NoProducerID:
 		case id < 0 || id > math.MaxInt64-ForeignProducers:

@@ -24,7 +24,7 @@ func TestAppendMirrored(t *testing.T) {
 		append(placedAt(t, 0, 2, idempotent(7, 0, 0)), placedAt(t, 5, 1, nil)...),
 		placedAt(t, 6, 3, transactional),
 	} {
-		if _, err := l.AppendMirrored(batches, 2); err != nil {
+		if _, err := l.Append(l.Admit(batches, OriginMirror), 2, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -34,7 +34,7 @@ func TestAppendMirrored(t *testing.T) {
 	marker, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort, CoordinatorEpoch: 1}, 7, 3, time.Now().UnixMilli())
 	must(t, err)
 	record.Batch(marker).SetBaseOffset(9)
-	_, err = l.AppendMirrored(marker, 2)
+	_, err = l.Append(l.Admit(marker, OriginMirror), 2, 0)
 	must(t, err)
 	if got := offsets(t, readAll(t, l, 0, 1<<20)); got != "0-1 5-5 6-8 9-9 " {
 		t.Errorf("got batches %s, want 0-1 5-5 6-8 9-9", got)
@@ -45,7 +45,7 @@ func TestAppendMirrored(t *testing.T) {
 	// After promotion, the first records of this cluster's producer 7 are not duplicates.
 	must(t, l.Close())
 	l = openLog(t, disk, l.configuration())
-	info, err := l.AppendLeader(batchOf(t, 2, idempotent(7, 0, 0)), 3)
+	info, err := produce(l, batchOf(t, 2, idempotent(7, 0, 0)), 3)
 	if err != nil || info.Duplicate || info.FirstOffset != 10 {
 		t.Errorf("append returned %+v, %v; want a new batch at offset 10", info, err)
 	}
@@ -67,7 +67,7 @@ func TestAppendMirroredRejectsInvalidBatches(t *testing.T) {
 	} {
 		l, _ := newLog(t, nil)
 		appendBatch(t, l, 3, 0)
-		if _, err := l.AppendMirrored(test.batches, 0); err == nil || l.EndOffset() != 3 {
+		if _, err := l.Append(l.Admit(test.batches, OriginMirror), 0, 0); err == nil || l.EndOffset() != 3 {
 			t.Errorf("%s: error %v and end offset %d, want an error and 3", name, err, l.EndOffset())
 		} else {
 			wantErr(t, err, test.want)

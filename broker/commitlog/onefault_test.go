@@ -33,7 +33,7 @@ func newFaultSubject(t *testing.T, seed uint64) *faultSubject {
 	s.cfg.Compacted = seed%2 == 0
 	appendSome := func(n int) {
 		for range n {
-			_, err := l.AppendLeader(batchAt(t, 1+rng.IntN(3), 1000+int64(seed), nil), epoch)
+			_, err := produce(l, batchAt(t, 1+rng.IntN(3), 1000+int64(seed), nil), epoch)
 			must(t, err)
 		}
 		s.earlier = append(s.earlier, copyFiles(t, disk))
@@ -311,7 +311,7 @@ func TestOnlyReplicaKeepsABatchWithADoubtfulEpoch(t *testing.T) {
 	l, disk := newLog(t, nil)
 	appendBatch(t, l, 1, 0)
 	batch := batchOf(t, 1, nil)
-	_, err := l.AppendLeader(batch, 0)
+	_, err := produce(l, batch, 0)
 	must(t, err)
 	batch.SetPartitionLeaderEpoch(256)
 	_, err = l.active().file.WriteAt(batch, l.active().size-int64(len(batch)))

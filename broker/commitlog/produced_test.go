@@ -53,7 +53,7 @@ func TestHeaderIsDerivedFromRecords(t *testing.T) {
 		for codec := record.None; codec.Known(); codec++ {
 			l, _ := newLog(t, nil)
 			sent := claim(batchAt(t, 2, test.base, func(b *record.Builder) { b.Codec = codec }), test.attributes|int16(codec), test.base, test.claims)
-			_, err := l.AppendLeader(sent, 3)
+			_, err := produce(l, sent, 3)
 			wantErr(t, err, test.err)
 			if test.err != nil {
 				continue
@@ -78,7 +78,7 @@ func TestNonConsecutiveOffsetsAreRejected(t *testing.T) {
 		binary.BigEndian.PutUint32(batch[23:], 1) // last offset delta
 		batch.SetCreateTime()
 		l, _ := newLog(t, nil)
-		_, err = l.AppendLeader(batch, 0)
+		_, err = produce(l, batch, 0)
 		wantErr(t, err, record.ErrInvalid)
 	}
 }
@@ -90,9 +90,9 @@ func TestTrustedProducers(t *testing.T) {
 	unreadable[record.HeaderSize+1] ^= 0xff
 	unreadable.SetCreateTime() // computes the CRC
 	l, _ := newLog(t, func(c *Config) { c.TrustProducers = true })
-	_, err := l.AppendLeader(unreadable, 0)
+	_, err := produce(l, unreadable, 0)
 	must(t, err)
-	_, err = l.AppendLeader(sarama(t, now, nil), 0)
+	_, err = produce(l, sarama(t, now, nil), 0)
 	must(t, err)
 	if got := record.Batch(readAll(t, l, 2, 1<<20)); got.MaxTimestamp() != now {
 		t.Errorf("largest timestamp %d, want %d", got.MaxTimestamp(), now)
@@ -105,7 +105,7 @@ func TestRecordsWithoutTimestampsAgeFromTheLastAppend(t *testing.T) {
 		l, _ := newLog(t, nil)
 		for range 3 {
 			time.Sleep(time.Hour)
-			_, err := l.AppendLeader(claim(batchAt(t, 1, -1, nil), 0, -1, 0), 0)
+			_, err := produce(l, claim(batchAt(t, 1, -1, nil), 0, -1, 0), 0)
 			must(t, err)
 		}
 		if s := l.Segments()[0]; s.NewestMs != time.Now().UnixMilli() {
@@ -119,11 +119,11 @@ func TestProducersWithoutTimestampsAreRemembered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, disk := newLog(t, nil)
 		sent := batchAt(t, 1, -1, idempotent(7, 0, 0))
-		_, err := l.AppendLeader(sent, 0)
+		_, err := produce(l, sent, 0)
 		must(t, err)
 		must(t, l.Close())
 		l = openLog(t, disk, l.configuration())
-		again, err := l.AppendLeader(sent, 0)
+		again, err := produce(l, sent, 0)
 		must(t, err)
 		if !again.Duplicate {
 			t.Errorf("a retry after a restart was written again at %d", again.FirstOffset)

@@ -45,7 +45,7 @@ func TestIdempotentSequences(t *testing.T) {
 					appendBatch(t, l, 1, 0)
 					continue
 				}
-				info, err := l.AppendLeader(batchOf(t, s.n, idempotent(7, s.epoch, s.seq)), 0)
+				info, err := produce(l, batchOf(t, s.n, idempotent(7, s.epoch, s.seq)), 0)
 				got := ""
 				switch {
 				case err == nil && info.Duplicate:
@@ -72,21 +72,21 @@ func TestIdempotentSequences(t *testing.T) {
 func TestSeveralBatchesInOneAppend(t *testing.T) {
 	l, _ := newLog(t, nil)
 	set := append(batchOf(t, 2, idempotent(1, 0, 0)), batchOf(t, 1, idempotent(1, 0, 2))...)
-	info, err := l.AppendLeader(set, 4)
+	info, err := produce(l, set, 4)
 	must(t, err)
 	if info.FirstOffset != 0 || info.LastOffset != 2 {
 		t.Errorf("append returned %+v, want offsets 0 to 2", info)
 	}
-	again, err := l.AppendLeader(set, 4)
+	again, err := produce(l, set, 4)
 	must(t, err)
 	if !again.Duplicate || again.FirstOffset != 0 || again.LastOffset != 2 {
 		t.Errorf("retry returned %+v, want a duplicate at offsets 0 to 2", again)
 	}
 	mixed := append(batchOf(t, 1, idempotent(1, 0, 2)), batchOf(t, 1, idempotent(1, 0, 3))...)
-	_, err = l.AppendLeader(mixed, 4)
+	_, err = produce(l, mixed, 4)
 	wantErr(t, err, ErrOutOfOrderSequence)
 	wrong := append(batchOf(t, 1, idempotent(1, 0, 3)), batchOf(t, 1, idempotent(1, 0, 9))...)
-	_, err = l.AppendLeader(wrong, 4)
+	_, err = produce(l, wrong, 4)
 	wantErr(t, err, ErrOutOfOrderSequence)
 	if l.EndOffset() != 3 {
 		t.Errorf("end offset is %d, want 3: part of a rejected append was written", l.EndOffset())
@@ -96,22 +96,22 @@ func TestSeveralBatchesInOneAppend(t *testing.T) {
 func TestProducersSurviveReopenAndTruncation(t *testing.T) {
 	l, disk := newLog(t, func(c *Config) { c.SegmentBytes = 400 })
 	for i := range 12 {
-		_, err := l.AppendLeader(batchOf(t, 1, idempotent(9, 0, int32(i))), 0)
+		_, err := produce(l, batchOf(t, 1, idempotent(9, 0, int32(i))), 0)
 		must(t, err)
 	}
 	must(t, l.TruncateTo(8))
-	_, err := l.AppendLeader(batchOf(t, 1, idempotent(9, 0, 12)), 0)
+	_, err := produce(l, batchOf(t, 1, idempotent(9, 0, 12)), 0)
 	wantErr(t, err, ErrOutOfOrderSequence)
 	for name, close := range map[string]func(){"killed": func() { disk = disk.Kill() }, "closed": func() { must(t, l.Close()) }} {
 		close()
 		l = openLog(t, disk, l.configuration())
-		info, err := l.AppendLeader(batchOf(t, 1, idempotent(9, 0, 4)), 0)
+		info, err := produce(l, batchOf(t, 1, idempotent(9, 0, 4)), 0)
 		must(t, err)
 		if !info.Duplicate || info.FirstOffset != 4 {
 			t.Errorf("%s: retry of the fourth last batch: %+v", name, info)
 		}
 	}
-	if info, err := l.AppendLeader(batchOf(t, 1, idempotent(9, 0, 8)), 0); err != nil || info.FirstOffset != 8 {
+	if info, err := produce(l, batchOf(t, 1, idempotent(9, 0, 8)), 0); err != nil || info.FirstOffset != 8 {
 		t.Errorf("append returned %+v, %v; want first offset 8", info, err)
 	}
 }
@@ -119,9 +119,9 @@ func TestProducersSurviveReopenAndTruncation(t *testing.T) {
 func TestProducersExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newLog(t, func(c *Config) { c.ProducerIDExpirationMs = 3_600_000 })
-		_, err := l.AppendLeader(batchOf(t, 1, idempotent(1, 0, 0)), 0)
+		_, err := produce(l, batchOf(t, 1, idempotent(1, 0, 0)), 0)
 		must(t, err)
-		_, err = l.AppendLeader(batchOf(t, 1, func(b *record.Builder) { idempotent(2, 0, 0)(b); b.Transactional = true }), 0)
+		_, err = produce(l, batchOf(t, 1, func(b *record.Builder) { idempotent(2, 0, 0)(b); b.Transactional = true }), 0)
 		must(t, err)
 		time.Sleep(59 * time.Minute)
 		appendBatch(t, l, 1, 0)
@@ -142,7 +142,7 @@ func TestProducersExpire(t *testing.T) {
 func TestIdleLogExpiresProducersAtCheckInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := newLog(t, func(c *Config) { c.ProducerIDExpirationMs, c.ProducerIDCheckMs = 1000, 5000 })
-		_, err := l.AppendLeader(batchOf(t, 1, idempotent(1, 0, 0)), 0)
+		_, err := produce(l, batchOf(t, 1, idempotent(1, 0, 0)), 0)
 		must(t, err)
 		for step, want := range []int{1, 0} {
 			time.Sleep(3 * time.Second)
@@ -162,7 +162,7 @@ func TestTransactionsBoundTheStableOffset(t *testing.T) {
 	end := func(id int64, coordinator int32) error {
 		marker, err := record.MarkerBatch(record.Marker{Type: record.ControlCommit, CoordinatorEpoch: coordinator}, id, 0, 1)
 		must(t, err)
-		_, err = l.AppendCoordinator(marker, 0, 0)
+		_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 		return err
 	}
 	lso := func(want int64) {
@@ -173,12 +173,12 @@ func TestTransactionsBoundTheStableOffset(t *testing.T) {
 	}
 	appendBatch(t, l, 1, 0) // 0
 	lso(1)
-	_, err := l.AppendLeader(transactional(1, 0), 0) // 1-2
+	_, err := produce(l, transactional(1, 0), 0) // 1-2
 	must(t, err)
-	_, err = l.AppendLeader(transactional(2, 0), 0) // 3-4
+	_, err = produce(l, transactional(2, 0), 0) // 3-4
 	must(t, err)
 	lso(1)
-	_, err = l.AppendLeader(batchOf(t, 1, idempotent(1, 0, 2)), 0)
+	_, err = produce(l, batchOf(t, 1, idempotent(1, 0, 2)), 0)
 	wantErr(t, err, ErrInvalidTxnState)
 	must(t, end(1, 5)) // 5
 	if got := l.LastStableOffset(5); got != 1 {
@@ -206,7 +206,7 @@ func TestRecoveryDoesNotCollectExpiredProducers(t *testing.T) {
 		must(t, err)
 		batches = append(batches, batch...)
 	}
-	_, err := l.AppendLeader(batches, 0)
+	_, err := produce(l, batches, 0)
 	must(t, err)
 	if got := openLog(t, disk.AfterKill(), DefaultConfig()).ProducerCount(); got > 10 {
 		t.Errorf("the recovered log has %d expired producers, want at most the last 10", got)

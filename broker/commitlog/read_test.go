@@ -21,7 +21,7 @@ func TestReadsReturnCompleteBatchesWithinLimits(t *testing.T) {
 		for range rapid.IntRange(1, 150).Draw(t, "batches") {
 			n := rapid.IntRange(1, 9).Draw(t, "records")
 			batch := batchAt(t, n, 5, nil)
-			_, err := l.AppendLeader(batch, 0)
+			_, err := produce(l, batch, 0)
 			must(t, err)
 			batches = append(batches, batch)
 		}

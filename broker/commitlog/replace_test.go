@@ -15,7 +15,7 @@ func TestCompactionKeepsTheAgeOfSegments(t *testing.T) {
 		l, _ := newLog(t, func(cfg *Config) { cfg.SegmentBytes = 100 })
 		for _, timestamp := range []int64{record.NoTimestamp, time.Now().Add(time.Minute).UnixMilli(), record.NoTimestamp} {
 			time.Sleep(time.Second)
-			_, err := l.AppendLeader(batchAt(t, 1, timestamp, nil), 0)
+			_, err := produce(l, batchAt(t, 1, timestamp, nil), 0)
 			must(t, err)
 		}
 		must(t, l.sealUpTo(l.active().base))
@@ -35,7 +35,7 @@ func TestEmptiedSegmentKeepsItsAgeAcrossARestart(t *testing.T) {
 	l, disk := newLog(t, func(cfg *Config) { cfg.SegmentBytes = 100 })
 	written := time.Now().Add(-time.Hour).UnixMilli()
 	for range 2 {
-		_, err := l.AppendLeader(batchAt(t, 1, written, nil), 0)
+		_, err := produce(l, batchAt(t, 1, written, nil), 0)
 		must(t, err)
 	}
 	must(t, l.sealUpTo(1))

@@ -49,7 +49,7 @@ func TestAppendsFailWhileAFullDiskPreventsSealing(t *testing.T) {
 	for range unsettledPerLogMax + 1 {
 		appendBatch(t, l, 1, 0)
 	}
-	_, err := l.AppendLeader(batchOf(t, 1, nil), 0)
+	_, err := produce(l, batchOf(t, 1, nil), 0)
 	wantErr(t, err, env.ErrNoSpace)
 	disk.SetHook(nil)
 	if info := appendBatch(t, l, 1, 0); info.FirstOffset != unsettledPerLogMax+1 {

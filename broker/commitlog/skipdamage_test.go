@@ -58,7 +58,7 @@ func TestBatchInTheValueOfATornWriteIsNotRecovered(t *testing.T) {
 	inner.SetBaseOffset(3)
 	inner.SetPartitionLeaderEpoch(0)
 	outer := batchOf(t, 0, func(b *record.Builder) { b.Append(record.Record{Value: append(inner, "the rest"...)}) })
-	_, err := l.AppendLeader(outer, 0)
+	_, err := produce(l, outer, 0)
 	must(t, err)
 	disk = crashCopy(t, disk)
 	f, err := disk.Open(l.path(segmentName(0, logSuffix)), 0)

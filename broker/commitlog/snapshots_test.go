@@ -16,7 +16,7 @@ import (
 func manyProducersLog(t *testing.T, producers int64) (*Log, *memenv.Disk) {
 	l, disk := newLog(t, func(c *Config) { c.SegmentBytes, c.FileDeleteDelayMs = 3_000, 0 })
 	for id := range producers {
-		_, err := l.AppendLeader(batchOf(t, 10, idempotent(id, 0, 0)), 0)
+		_, err := produce(l, batchOf(t, 10, idempotent(id, 0, 0)), 0)
 		must(t, err)
 	}
 	return l, disk
@@ -62,7 +62,7 @@ func TestSnapshotsAreBoundedByTheLog(t *testing.T) {
 	l, disk := manyProducersLog(t, 600)
 	checkSnapshotBound(t, "written", l)
 	for id := range int64(20) {
-		_, err := l.AppendLeader(batchOf(t, 1, idempotent(id, 0, 10)), 0)
+		_, err := produce(l, batchOf(t, 1, idempotent(id, 0, 10)), 0)
 		must(t, err)
 		must(t, l.Close())
 		l = openLog(t, disk, l.configuration())
@@ -155,7 +155,7 @@ func TestTruncationAfterCompactionKeepsSequences(t *testing.T) {
 	const id = 5000
 	add := func(first, last int32) {
 		for sequence := first; sequence <= last; sequence++ {
-			_, err := l.AppendLeader(batchOf(t, 1, idempotent(id, 0, sequence)), 0)
+			_, err := produce(l, batchOf(t, 1, idempotent(id, 0, sequence)), 0)
 			must(t, err)
 		}
 	}

@@ -62,7 +62,7 @@ func TestTransactionQueriesAgreeWithScan(t *testing.T) {
 			} else {
 				open[id], all = len(all), append(all, txn{id, offset, math.MaxInt64})
 			}
-			_, err := l.AppendCoordinator(batch, 0, 0)
+			_, err := l.Append(l.Admit(batch, OriginCoordinator), 0, 0)
 			must(t, err)
 			highWatermark = max(highWatermark, offset+1-random.Int64N(40))
 			want := highWatermark
@@ -96,7 +96,7 @@ func TestAppendFindsEachOfManyProducersAgain(t *testing.T) {
 		first = append(first, batchOf(t, 1, idempotent(id, 1, 0))...)
 	}
 	for id := range int64(3 * pendingScanMax) {
-		_, err := l.AppendLeader(append(slices.Clone(first), batchOf(t, 1, idempotent(id, 0, 1))...), 0)
+		_, err := produce(l, append(slices.Clone(first), batchOf(t, 1, idempotent(id, 0, 1))...), 0)
 		wantErr(t, err, ErrInvalidProducerEpoch)
 	}
 }

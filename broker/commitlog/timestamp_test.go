@@ -28,7 +28,7 @@ func TestTimestampLookupFindsExactRecord(t *testing.T) {
 			}
 			batch, err := b.Build()
 			must(t, err)
-			_, err = l.AppendLeader(batch, int32(i/10))
+			_, err = produce(l, batch, int32(i/10))
 			must(t, err)
 		}
 		if rapid.Bool().Draw(t, "reopened") {
@@ -83,7 +83,7 @@ func TestTimestampLookupUsesBoundedMemory(t *testing.T) {
 	b.Append(record.Record{Timestamp: 2})
 	batch, err := b.Build()
 	must(t, err)
-	_, err = l.AppendLeader(batch, 0)
+	_, err = produce(l, batch, 0)
 	must(t, err)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

@@ -1,16 +1,12 @@
 package commitlog
 
-import (
-	"sync"
-
-	"odradek/broker/env/sometimes"
-)
+import "sync"
 
 const (
-	// togetherMax limits the size of one AppendTogether write, in bytes. A connection reads no more
+	// togetherMax limits the size of one combined write, in bytes. A connection reads no more
 	// than this at a time.
 	togetherMax = 256 << 10
-	// togetherEachMax is the size in bytes of the largest batch that AppendTogether copies into a
+	// togetherEachMax is the size in bytes of the largest batch that Combine copies into a
 	// combined write. A small write costs the kernel twice as much per byte as a large one, because
 	// it divides the page cache into smaller pieces. For larger batches, the copy would cost more
 	// than the combined write saves.
@@ -19,37 +15,31 @@ const (
 
 var togetherBuffers = sync.Pool{New: func() any { return new([togetherMax]byte) }}
 
-// AppendTogether appends the batches of several requests with one write. Info then returns the
-// offsets of each request. If anything is wrong with one of them, AppendTogether returns false and
-// appends nothing: the caller appends them one by one, so that each gets its own error.
-func (l *Log) AppendTogether(requests []Admitted, leaderEpoch int32) bool {
+// Combine joins the batches of several producers' requests, so that Append writes them together.
+// The result can be appended only once. ok is false if a request is invalid, or is not worth
+// copying. Then, and if Append fails or finds duplicates, the caller appends the requests one by
+// one, so that each gets its own result.
+func (l *Log) Combine(requests []Admitted) (all Admitted, ok bool) {
 	buffer := togetherBuffers.Get().(*[togetherMax]byte)
-	defer togetherBuffers.Put(buffer)
-	all := Admitted{batches: buffer[:0], from: originClient, cfg: l.config.Load(), together: true}
-	for i := range requests {
-		r := &requests[i]
+	all = Admitted{batches: buffer[:0], from: OriginClient, cfg: l.config.Load(), combined: buffer}
+	for _, r := range requests {
 		size := len(all.batches) + len(r.batches)
-		if r.err != nil || r.cfg != all.cfg || len(r.batches) > togetherEachMax || int64(size) > min(togetherMax, all.cfg.SegmentBytes) {
-			return false
+		if r.err != nil || r.from != all.from || r.cfg != all.cfg || len(r.batches) > togetherEachMax || int64(size) > min(togetherMax, all.cfg.SegmentBytes) {
+			togetherBuffers.Put(buffer)
+			return Admitted{}, false
 		}
 		all.batches = append(all.batches, r.batches...)
 	}
-	info, err := l.AppendAdmitted(all, leaderEpoch, 0)
-	if err != nil || info.Duplicate {
-		return false
-	}
-	for i := range requests {
-		r := &requests[i]
-		r.info = info
-		r.info.LastOffset = info.FirstOffset - 1
-		for batch := range eachBatch(r.batches) {
-			r.info.LastOffset += int64(batch.NumRecords())
-		}
-		info.FirstOffset = r.info.LastOffset + 1
-	}
-	sometimes.Reached(sometimes.AppendedTogether)
-	return true
+	return all, true
 }
 
-// Info returns where AppendTogether appended the batches.
-func (a *Admitted) Info() AppendInfo { return a.info }
+// Cut divides the result of a combined append that starts with a's batches into their part and the
+// rest.
+func (a Admitted) Cut(info AppendInfo) (own, rest AppendInfo) {
+	own, rest = info, info
+	for batch := range eachBatch(a.batches) {
+		rest.FirstOffset += int64(batch.NumRecords())
+	}
+	own.LastOffset = rest.FirstOffset - 1
+	return own, rest
+}

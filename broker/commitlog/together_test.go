@@ -29,17 +29,17 @@ func TestAppendTogether(t *testing.T) {
 			}
 			all := make([]Admitted, len(batches))
 			for i, batch := range batches {
-				all[i] = joined.Admit(bytes.Clone(batch))
+				all[i] = joined.Admit(bytes.Clone(batch), OriginClient)
 			}
-			ok := joined.AppendTogether(all, 1)
+			infos, ok := appendTogether(joined, all)
 			if ok && len(all) > 1 {
 				together++
 			}
 			for i, batch := range batches {
-				want, wantErr := apart.AppendLeader(bytes.Clone(batch), 1)
-				got, err := all[i].Info(), error(nil)
+				want, wantErr := produce(apart, bytes.Clone(batch), 1)
+				got, err := infos[i], error(nil)
 				if !ok {
-					got, err = joined.AppendLeader(bytes.Clone(batch), 1)
+					got, err = produce(joined, bytes.Clone(batch), 1)
 				}
 				if got != want || (err == nil) != (wantErr == nil) || err != nil && err.Error() != wantErr.Error() {
 					t.Fatalf("request %d (appended together: %v) returned %+v and error %v, want %+v and error %v as for a separate append", i, ok, got, err, want, wantErr)
@@ -53,6 +53,20 @@ func TestAppendTogether(t *testing.T) {
 	if together < 10 { // of 20 draws in a short run
 		t.Errorf("requests were appended together only %d times, want at least 10", together)
 	}
+}
+
+// appendTogether appends the requests with one write, and returns the result of each.
+func appendTogether(l *Log, requests []Admitted) (infos []AppendInfo, ok bool) {
+	infos = make([]AppendInfo, len(requests))
+	all, ok := l.Combine(requests)
+	if !ok {
+		return infos, false
+	}
+	rest, err := l.Append(all, 1, 0)
+	for i, r := range requests {
+		infos[i], rest = r.Cut(rest)
+	}
+	return infos, err == nil && !rest.Duplicate
 }
 
 // drawProduced generates a batch without a producer, one whose producer may repeat or skip a
@@ -85,21 +99,23 @@ func drawProduced(t *rapid.T, next *[2]int32) record.Batch {
 func TestAppendTogetherDeclinesLargeBatchesAndFailedWrites(t *testing.T) {
 	l, disk := newLog(t, nil)
 	large := batchOf(t, 1, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, togetherEachMax)}) })
-	if l.AppendTogether([]Admitted{l.Admit(large), l.Admit(batchOf(t, 1, nil))}, 1) || l.EndOffset() != 0 {
+	if _, ok := appendTogether(l, []Admitted{l.Admit(large, OriginClient), l.Admit(batchOf(t, 1, nil), OriginClient)}); ok || l.EndOffset() != 0 {
 		t.Error("a large batch was copied")
 	}
-	small := func() []Admitted { return []Admitted{l.Admit(batchOf(t, 1, nil)), l.Admit(batchOf(t, 2, nil))} }
+	small := func() []Admitted {
+		return []Admitted{l.Admit(batchOf(t, 1, nil), OriginClient), l.Admit(batchOf(t, 2, nil), OriginClient)}
+	}
 	disk.SetHook(func(op memenv.Op) error {
 		if op.Kind == memenv.OpWrite {
 			return errors.New("no")
 		}
 		return nil
 	})
-	if l.AppendTogether(small(), 1) || l.EndOffset() != 0 {
+	if _, ok := appendTogether(l, small()); ok || l.EndOffset() != 0 {
 		t.Error("appended though the disk failed")
 	}
 	disk.SetHook(nil)
-	if all := small(); !l.AppendTogether(all, 1) || all[0].Info().LastOffset != 0 || all[1].Info().FirstOffset != 1 || l.EndOffset() != 3 {
+	if all, ok := appendTogether(l, small()); !ok || all[0].LastOffset != 0 || all[1].FirstOffset != 1 || l.EndOffset() != 3 {
 		t.Errorf("got %+v, want offset 0 for the first request and 1 to 2 for the second", all)
 	}
 }

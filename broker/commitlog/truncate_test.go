@@ -22,7 +22,7 @@ func TestTruncationClearsReadHints(t *testing.T) {
 	must(t, l.TruncateTo(0))
 	for range 2 * tailSize {
 		batch := batchOf(t, 1, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 37)}) })
-		_, err := l.AppendLeader(batch, 1)
+		_, err := produce(l, batch, 1)
 		must(t, err)
 	}
 	s, err = l.Read(20, ReadLimits{MaxBytes: 1, EndOffset: l.EndOffset(), AtLeastOne: true})
@@ -68,7 +68,7 @@ func TestInterruptedTruncationToCleanShutdownOffset(t *testing.T) {
 func TestTruncateAndStartAt(t *testing.T) {
 	l, disk := newLog(t, func(c *Config) { c.SegmentBytes = 400 })
 	for i := range 10 {
-		_, err := l.AppendLeader(batchOf(t, 3, idempotent(1, 0, int32(3*i))), 2)
+		_, err := produce(l, batchOf(t, 3, idempotent(1, 0, int32(3*i))), 2)
 		must(t, err)
 	}
 	must(t, l.TruncateAndStartAt(1_000))

@@ -24,13 +24,13 @@ func TestNextTimestamp(t *testing.T) {
 			if rapid.IntRange(0, 3).Draw(t, "marker") == 0 {
 				marker, err := record.MarkerBatch(record.Marker{Type: record.ControlCommit}, 1, 0, 5)
 				must(t, err)
-				_, err = l.AppendMarker(marker, 0, false)
+				_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 				must(t, err)
 				times = append(times, record.NoTimestamp)
 				continue
 			}
 			n, at := rapid.IntRange(1, 4).Draw(t, "records"), int64(1000+i)
-			_, err := l.AppendLeader(batchAt(t, n, at, nil), 0)
+			_, err := produce(l, batchAt(t, n, at, nil), 0)
 			must(t, err)
 			for range n {
 				times = append(times, at)
@@ -83,13 +83,13 @@ func TestUnread(t *testing.T) {
 				}
 				marker, err := record.MarkerBatch(end, int64(id), 0, 5)
 				must(t, err)
-				_, err = l.AppendMarker(marker, 0, false)
+				_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 				must(t, err)
 				times, open[id] = append(times, unreadable), nil
 				continue
 			}
 			n, at := rapid.IntRange(1, 4).Draw(t, "records"), int64(1000+i)
-			_, err := l.AppendLeader(batchAt(t, n, at, func(b *record.Builder) {
+			_, err := produce(l, batchAt(t, n, at, func(b *record.Builder) {
 				b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.Transactional = int64(id), 0, sequences[id], id > 0
 			}), 0)
 			must(t, err)
@@ -126,13 +126,13 @@ func TestUnreadCountsOffsetsBeyondItsLimit(t *testing.T) {
 	l := openLog(t, newDisk(), cfg)
 	const transactions = 2000
 	for i := range int32(transactions) {
-		_, err := l.AppendLeader(batchOf(t, 1, func(b *record.Builder) {
+		_, err := produce(l, batchOf(t, 1, func(b *record.Builder) {
 			b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.Transactional = 1, 0, i, true
 		}), 0)
 		must(t, err)
 		marker, err := record.MarkerBatch(record.Marker{Type: record.ControlCommit}, 1, 0, 5)
 		must(t, err)
-		_, err = l.AppendMarker(marker, 0, false)
+		_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 		must(t, err)
 	}
 	records, _, err := l.Unread(0, l.EndOffset())

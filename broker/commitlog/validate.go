@@ -9,33 +9,53 @@ import (
 	"odradek/broker/record"
 )
 
+// Origin identifies the writer of batches, which determines how a leader validates them. It
+// corresponds to Kafka's AppendOrigin.
+type Origin int8
+
+const (
+	// OriginClient is a producer.
+	OriginClient Origin = iota
+	// OriginCoordinator is a coordinator. It may write control batches, and its sequence numbers are
+	// not checked.
+	OriginCoordinator
+	// OriginBumping is a coordinator whose marker has a producer epoch one higher than that of the
+	// transaction it ends (KIP-890). An open transaction with the marker's own epoch must then be a
+	// later one, so the marker has arrived late, and is rejected with ErrInvalidProducerEpoch.
+	OriginBumping
+	// OriginMirror is a mirror of another cluster's topic. Its batches keep their offsets, which must
+	// increase from the log's end, and get local producer IDs.
+	OriginMirror
+)
+
 // Admitted is the result of validating batches before an append; see Admit. The zero value has no
 // batches.
 type Admitted struct {
 	batches []byte // in the form that the topic stores
-	from    origin
+	from    Origin
 	cfg     *Config // the configuration that they were validated with
 	err     error   // the validation error, if any
-	// together means that each batch belongs to a different request: see AppendTogether.
-	together bool
-	info     AppendInfo
+	// combined is the buffer of batches if they belong to different requests: see Combine.
+	combined *[togetherMax]byte
 }
 
-// Admit validates a producer's batches as Kafka's LogValidator does. This is the most expensive
-// part of an append, and it needs no lock, so any number of goroutines may call it concurrently.
-// The caller must pass the result to AppendAdmitted, which returns any validation error. The log
-// owns the bytes until then.
-func (l *Log) Admit(batches []byte) Admitted { return l.admit(batches, originClient) }
-
-func (l *Log) admit(batches []byte, from origin) Admitted {
+// Admit validates concatenated batches as Kafka's LogValidator does, and converts those whose codec
+// differs from the topic's compression.type. This is the most expensive part of an append, and it
+// needs no lock, so any number of goroutines may call it concurrently. The caller must pass the
+// result to Append, which returns any validation error. The log owns the bytes until then.
+func (l *Log) Admit(batches []byte, from Origin) Admitted {
 	a := Admitted{from: from, cfg: l.config.Load()}
-	a.batches, a.err = admit(batches, from, a.cfg, time.Now().UnixMilli())
+	if from == OriginMirror {
+		a.batches, a.err = batches, localizeProducers(batches)
+	} else {
+		a.batches, a.err = admit(batches, from, a.cfg, time.Now().UnixMilli())
+	}
 	return a
 }
 
 // admit validates each batch and returns the batches in the form that the topic stores. These are
 // the same bytes unless compression.type requires a conversion.
-func admit(batches []byte, from origin, cfg *Config, nowMs int64) (stored []byte, err error) {
+func admit(batches []byte, from Origin, cfg *Config, nowMs int64) (stored []byte, err error) {
 	if len(batches) == 0 {
 		return nil, fmt.Errorf("%w: no batch", record.ErrInvalid)
 	}
@@ -81,19 +101,19 @@ func admit(batches []byte, from origin, cfg *Config, nowMs int64) (stored []byte
 
 // isMarker reports whether an append is a transaction marker. The topic's size limits don't apply to
 // it, because its transaction is already decided and could otherwise never complete.
-func isMarker(batch record.Batch, from origin) bool {
-	return from != originClient && len(batch) >= record.HeaderSize && batch.IsControl()
+func isMarker(batch record.Batch, from Origin) bool {
+	return from != OriginClient && len(batch) >= record.HeaderSize && batch.IsControl()
 }
 
 // validate checks a batch's size and header.
-func validate(batch record.Batch, from origin, cfg *Config) error {
+func validate(batch record.Batch, from Origin, cfg *Config) error {
 	if int64(len(batch)) > cfg.MaxMessageBytes && !isMarker(batch, from) {
 		return fmt.Errorf("%w: %d bytes", ErrMessageTooLarge, len(batch))
 	}
 	if err := batch.Validate(); err != nil {
 		return err
 	}
-	if from == originClient && batch.IsControl() {
+	if from == OriginClient && batch.IsControl() {
 		return fmt.Errorf("%w: clients may not write control batches", record.ErrInvalid)
 	}
 	return nil
@@ -128,7 +148,7 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo
 			}
 		}
 		p := &pending[at]
-		if from == originClient {
+		if from == OriginClient {
 			if first, found := p.before.duplicate(batch); found {
 				if duplicates == 0 {
 					known = AppendInfo{FirstOffset: first.firstOffset(), LogAppendTime: -1, Duplicate: true}
@@ -147,13 +167,13 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo
 		// An unknown producer may normally start with any sequence. A log that never had a record
 		// cannot have forgotten it, so this batch has overtaken the first one (KAFKA-15591). That
 		// applies to the IDs that the cluster allocates: schema registries up to 0.4.0 start at random.
-		if from == originClient && id < ForeignProducers && p.after.count == 0 && batch.BaseSequence() != 0 && !ps.recreated && ps.active().nextOffset == 0 {
+		if from == OriginClient && id < ForeignProducers && p.after.count == 0 && batch.BaseSequence() != 0 && !ps.recreated && ps.active().nextOffset == 0 {
 			return AppendInfo{}, false, fmt.Errorf("%w: producer %d starts a new log with sequence %d", ErrOutOfOrderSequence, id, batch.BaseSequence())
 		}
 		if err := p.check(batch, from); err != nil {
 			return AppendInfo{}, false, err
 		}
-		if a.together {
+		if a.combined != nil {
 			p.before = p.after
 		}
 	}
@@ -188,7 +208,7 @@ func findPending(pending []pendingProducer, places map[int64]int, id int64) int 
 }
 
 // check validates a batch against the producer's state and then applies it.
-func (p *pendingProducer) check(batch record.Batch, from origin) error {
+func (p *pendingProducer) check(batch record.Batch, from Origin) error {
 	if batch.ProducerEpoch() < p.after.epoch {
 		return fmt.Errorf("%w: producer %d epoch %d after %d", ErrInvalidProducerEpoch, p.id, batch.ProducerEpoch(), p.after.epoch)
 	}
@@ -198,7 +218,7 @@ func (p *pendingProducer) check(batch record.Batch, from origin) error {
 			return err
 		}
 		if marker != nil {
-			if from == originBumping && p.after.txnFirstOffset >= 0 && p.after.epoch == batch.ProducerEpoch() {
+			if from == OriginBumping && p.after.txnFirstOffset >= 0 && p.after.epoch == batch.ProducerEpoch() {
 				return fmt.Errorf("%w: late marker for epoch %d, in which producer %d has an open transaction", ErrInvalidProducerEpoch, p.after.epoch, p.id)
 			}
 			if marker.CoordinatorEpoch < p.after.coordinatorEpoch {
@@ -209,7 +229,7 @@ func (p *pendingProducer) check(batch record.Batch, from origin) error {
 		}
 		return nil
 	}
-	if from == originClient {
+	if from == OriginClient {
 		if err := p.after.checkSequence(batch, &p.before); err != nil {
 			return err
 		}

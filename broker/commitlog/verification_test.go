@@ -18,7 +18,7 @@ func TestTransactionStartRequiresValidGuard(t *testing.T) {
 		t.Helper()
 		marker, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort}, 1, epoch, 1)
 		must(t, err)
-		_, err = l.AppendCoordinator(marker, 0, 0)
+		_, err = l.Append(l.Admit(marker, OriginCoordinator), 0, 0)
 		must(t, err)
 	}
 	begin := func(epoch int16) Guard {
@@ -29,35 +29,35 @@ func TestTransactionStartRequiresValidGuard(t *testing.T) {
 		}
 		return guard
 	}
-	_, err := l.AppendLeader(batch(0, 0), 0)
+	_, err := produce(l, batch(0, 0), 0)
 	wantErr(t, err, ErrInvalidTxnState)
 	void := begin(0)
 	end(0)
-	_, err = l.AppendVerified(batch(0, 0), 0, void)
+	_, err = l.Append(l.Admit(batch(0, 0), OriginClient), 0, void)
 	wantErr(t, err, ErrInvalidTxnState)
 	guard := begin(0)
 	if begin(0) != guard {
 		t.Error("the producer's second request invalidated the guard of the first")
 	}
-	_, err = l.AppendVerified(batch(0, 0), 0, guard)
+	_, err = l.Append(l.Admit(batch(0, 0), OriginClient), 0, guard)
 	must(t, err)
 	if _, needed := l.BeginVerification(1, 0, 0); needed {
 		t.Error("a guard is required although the transaction has started")
 	}
-	_, err = l.AppendLeader(batch(0, 1), 0)
+	_, err = produce(l, batch(0, 1), 0)
 	must(t, err)
-	if info, err := l.AppendLeader(batch(0, 1), 0); err != nil || !info.Duplicate {
+	if info, err := produce(l, batch(0, 1), 0); err != nil || !info.Duplicate {
 		t.Errorf("retry returned %+v, %v; want a duplicate", info, err)
 	}
 	l = openLog(t, disk.Kill(), l.configuration())
-	_, err = l.AppendLeader(batch(0, 2), 0)
+	_, err = produce(l, batch(0, 2), 0)
 	must(t, err)
 	end(1)
-	if info, err := l.AppendLeader(batch(1, 0), 0); err == nil {
+	if info, err := produce(l, batch(1, 0), 0); err == nil {
 		t.Errorf("%+v without a guard in the next epoch", info)
 	}
 	other := begin(1)
-	_, err = l.AppendVerified(batch(2, 0), 0, other)
+	_, err = l.Append(l.Admit(batch(2, 0), OriginClient), 0, other)
 	wantErr(t, err, ErrInvalidTxnState)
 	follower, _ := newLog(t, func(c *Config) { c.VerifyTransactions = true })
 	must(t, l.EachBatch(0, func(b record.Batch) bool {
@@ -71,7 +71,7 @@ func TestTransactionStartRequiresValidGuard(t *testing.T) {
 func TestVerificationKeepsTheOrder(t *testing.T) {
 	l, _ := newLog(t, func(c *Config) { c.VerifyTransactions = true })
 	send := func(sequence int32, guard Guard) error {
-		_, err := l.AppendVerified(batchOf(t, 1, func(b *record.Builder) { idempotent(1, 0, sequence)(b); b.Transactional = true }), 0, guard)
+		_, err := l.Append(l.Admit(batchOf(t, 1, func(b *record.Builder) { idempotent(1, 0, sequence)(b); b.Transactional = true }), OriginClient), 0, guard)
 		return err
 	}
 	appendBatch(t, l, 1, 0)
@@ -104,25 +104,25 @@ func TestLateEpochBumpMarkerIsRejected(t *testing.T) {
 	l, _ := newLog(t, nil)
 	begin := func(epoch int16) {
 		t.Helper()
-		_, err := l.AppendLeader(batchOf(t, 1, func(b *record.Builder) { idempotent(1, epoch, 0)(b); b.Transactional = true }), 0)
+		_, err := produce(l, batchOf(t, 1, func(b *record.Builder) { idempotent(1, epoch, 0)(b); b.Transactional = true }), 0)
 		must(t, err)
 	}
-	end := func(epoch int16, bumped bool) error {
+	end := func(epoch int16, origin Origin) error {
 		t.Helper()
 		marker, err := record.MarkerBatch(record.Marker{Type: record.ControlAbort}, 1, epoch, 1)
 		must(t, err)
-		_, err = l.AppendMarker(marker, 0, bumped)
+		_, err = l.Append(l.Admit(marker, origin), 0, 0)
 		return err
 	}
 	begin(0)
-	must(t, end(1, true))
-	must(t, end(1, true))
+	must(t, end(1, OriginBumping))
+	must(t, end(1, OriginBumping))
 	begin(1)
-	wantErr(t, end(1, true), ErrInvalidProducerEpoch)
+	wantErr(t, end(1, OriginBumping), ErrInvalidProducerEpoch)
 	if got := l.LastStableOffset(l.EndOffset()); got != 3 {
 		t.Errorf("last stable offset %d: a late marker has ended the next transaction", got)
 	}
-	must(t, end(1, false)) // transaction version 1 does not bump the epoch
+	must(t, end(1, OriginCoordinator)) // transaction version 1 does not bump the epoch
 	if got := l.LastStableOffset(l.EndOffset()); got != l.EndOffset() {
 		t.Errorf("last stable offset is %d, want the end offset", got)
 	}
@@ -135,7 +135,7 @@ func TestWithoutVerification(t *testing.T) {
 	if guard, needed := l.BeginVerification(1, 0, 0); guard != Unverified || !needed {
 		t.Errorf("got guard %d and needed %v, want Unverified and true", guard, needed)
 	}
-	_, err := l.AppendLeader(batchOf(t, 1, func(b *record.Builder) { idempotent(1, 0, 0)(b); b.Transactional = true }), 0)
+	_, err := produce(l, batchOf(t, 1, func(b *record.Builder) { idempotent(1, 0, 0)(b); b.Transactional = true }), 0)
 	must(t, err)
 	if _, needed := l.BeginVerification(1, 0, 0); needed {
 		t.Error("a guard is required although the transaction has started")

@@ -17,8 +17,7 @@ import (
 // Partition is the subset of *replica.Partition that a shard uses. The methods are documented
 // there.
 type Partition interface {
-	AppendInEpoch(batches []byte, leaderEpoch int32, guard commitlog.Guard, done func(replica.AppendResult)) *replica.PendingAppend
-	AppendMarkerInEpoch(batch []byte, bumped bool, leaderEpoch int32, done func(replica.AppendResult)) *replica.PendingAppend
+	Append(requests []replica.AppendRequest)
 	BeginVerification(producerID int64, epoch int16) (guard commitlog.Guard, needed bool, err error)
 	Fetch(replica.FetchRequest) replica.FetchResult
 	ListOffset(currentLeaderEpoch int32, isolation replica.Isolation, timestamp int64) (replica.OffsetAtTime, error)

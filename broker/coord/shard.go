@@ -260,7 +260,9 @@ func (s *shard[M]) append(producer *Producer, records []Record, now time.Time) *
 	if producer != nil {
 		guard = producer.Guard
 	}
-	s.partition.AppendInEpoch(batches, s.epoch, guard, a.done)
+	s.partition.Append([]replica.AppendRequest{{
+		Batches: batches, Origin: commitlog.OriginCoordinator, Acks: -1, Guard: guard, LeaderEpoch: &s.epoch, Done: a.done,
+	}})
 	if err := a.markReturned(); err != nil {
 		return coordinatorError(err)
 	}
@@ -271,7 +273,7 @@ func (s *shard[M]) append(producer *Producer, records []Record, now time.Time) *
 }
 
 // pendingAppend tracks an append until it is committed, and distinguishes two kinds of failure. An
-// error reported before AppendInEpoch returns means that the append was rejected and the log is
+// error reported before Append returns means that the append was rejected and the log is
 // unchanged. An error reported later means that the records are in the log but were not committed
 // as expected.
 type pendingAppend[M Machine] struct {
@@ -283,7 +285,7 @@ type pendingAppend[M Machine] struct {
 	hasReturned bool
 }
 
-// markReturned is called after AppendInEpoch returns. It returns the error if the append was
+// markReturned is called after Append returns. It returns the error if the append was
 // rejected.
 func (a *pendingAppend[M]) markReturned() error {
 	a.mu.Lock()

@@ -7,6 +7,7 @@ import (
 
 	"odradek/broker/commitlog"
 	"odradek/broker/record"
+	"odradek/broker/replica"
 )
 
 // Producer identifies the producer whose transaction contains a machine's records.
@@ -38,8 +39,16 @@ type Marker struct {
 	Committed        bool
 	CoordinatorEpoch int32
 	// Bumped reports whether ProducerEpoch is one higher than the transaction's epoch. See
-	// AppendMarker in commitlog.
+	// commitlog.OriginBumping.
 	Bumped bool
+}
+
+// Origin returns the origin with which the marker is appended.
+func (m Marker) Origin() commitlog.Origin {
+	if m.Bumped {
+		return commitlog.OriginBumping
+	}
+	return commitlog.OriginCoordinator
 }
 
 // Batch encodes the marker as a control batch.
@@ -106,7 +115,7 @@ func (s *shard[M]) appendMarker(marker Marker, now time.Time) *kerr.Error {
 		return kerr.UnknownServerError
 	}
 	a := &pendingAppend[M]{shard: s, end: s.appended + 1}
-	s.partition.AppendMarkerInEpoch(batch, marker.Bumped, s.epoch, a.done)
+	s.partition.Append([]replica.AppendRequest{{Batches: batch, Origin: marker.Origin(), Acks: -1, LeaderEpoch: &s.epoch, Done: a.done}})
 	if err := a.markReturned(); err != nil {
 		return coordinatorError(err)
 	}

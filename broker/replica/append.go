@@ -27,81 +27,65 @@ type AppendResult struct {
 	CurrentLeaderEpoch int32
 }
 
-// Append appends batches as the partition's leader. It writes the offsets and the leader epoch into
-// batches in place.
-//
-// done is called exactly once, from any goroutine and without a lock held, and must not block. For
-// errors and acks=0, it is called before Append returns. So it is for acks=1, unless flush.messages
-// requires every message to be flushed, or the node lacks its lease (unconfirmed.go). Otherwise
-// it is called when the records are as durable as requested or the append has failed. For acks=-1,
-// the calls are in offset order.
-//
-// [PendingAppend.Expire] ends the wait early.
-func (p *Partition) Append(batches []byte, acks int16, done func(AppendResult)) *PendingAppend {
-	return p.AppendVerified(batches, acks, 0, done)
+// AppendRequest is a leader's append of one request's batches.
+type AppendRequest struct {
+	// Batches are modified in place; see commitlog.Log.Append.
+	Batches []byte
+	Origin  commitlog.Origin
+	// Acks is 0, 1 or -1. Every origin but a client uses -1.
+	Acks int16
+	// Guard is the token that BeginVerification returned, for the first batch of a transaction.
+	Guard commitlog.Guard
+	// LeaderEpoch, unless it is nil, is the epoch in which this node must still lead. It is for
+	// coordinators, whose records depend on the log's contents at the start of that epoch. In a
+	// different epoch, another node may have written in between, so the result is
+	// NOT_LEADER_OR_FOLLOWER.
+	LeaderEpoch *int32
+	// Source is required for commitlog.OriginMirror.
+	Source MirrorSource
+	// Done is called exactly once, from any goroutine and without a lock held, and must not block.
+	// For errors and acks=0, it is called before Append returns. So it is for acks=1, unless
+	// flush.messages requires every message to be flushed, or the node lacks its lease
+	// (unconfirmed.go). Otherwise it is called when the records are as durable as requested or the
+	// append has failed. For acks=-1, the calls are in offset order.
+	Done func(AppendResult)
+	// Pending is set by Append. Its Expire method ends the wait early.
+	Pending interface{ Expire() }
 }
 
-// AppendVerified is like Append for transactional batches. The first batch of a transaction
-// requires guard, the token that BeginVerification returned.
-func (p *Partition) AppendVerified(batches []byte, acks int16, guard commitlog.Guard, done func(AppendResult)) *PendingAppend {
-	admitted, ok := p.validate(batches)
-	return p.runAppend(done, func(a *PendingAppend) (*kerr.Error, bool) {
-		if p.lead != nil && p.settings.Mirror {
-			a.result.Reason = "The topic is a mirror (mirror.source) and does not accept records from producers."
-			return kerr.PolicyViolation, false
-		}
-		return p.append(a, batches, acks, func(l *commitlog.Log, batches []byte, epoch int32) (commitlog.AppendInfo, error) {
-			if !ok {
-				return l.AppendVerified(batches, epoch, guard)
+// Append appends the requests in order, as the partition's leader. Several requests of producers
+// share one disk write unless one of them is rejected. Their results may then be delivered after
+// Append has returned, regardless of acks.
+func (p *Partition) Append(requests []AppendRequest) {
+	if len(requests) > 1 && p.appendTogether(requests) {
+		return
+	}
+	for i := range requests {
+		r := &requests[i]
+		admitted, ok := p.admit(r)
+		r.Pending = p.runAppend(r.Done, func(a *PendingAppend) (*kerr.Error, bool) {
+			if !ok && p.leadsOnline() {
+				admitted = p.log.Admit(r.Batches, r.Origin)
 			}
-			return l.AppendAdmitted(admitted, epoch, guard)
+			return p.append(a, r, admitted)
 		})
-	})
+	}
 }
 
-// validate validates a producer's batches with commitlog.Log.Admit, without holding p.mu. ok is
-// false if the replica is not an online leader. The caller can still try the append, which then
-// returns the error.
-func (p *Partition) validate(batches []byte) (a commitlog.Admitted, ok bool) {
+// admit validates a request's batches with commitlog.Log.Admit, without holding p.mu. ok is false
+// if the replica is not an online leader.
+func (p *Partition) admit(r *AppendRequest) (a commitlog.Admitted, ok bool) {
 	p.mu.Lock()
-	log := p.log
-	ok = p.checkOnline() == nil && p.lead != nil
+	log, ok := p.log, p.leadsOnline()
 	p.mu.Unlock()
 	if ok {
-		a = log.Admit(batches)
+		a = log.Admit(r.Batches, r.Origin)
 	}
 	return a, ok
 }
 
-// AppendMarker is like Append with acks=-1 for a control batch that ends a transaction. bumped
-// means that the marker's producer epoch is one higher than its transaction's; see
-// commitlog.Log.AppendMarker.
-//
-// A mirror appends a marker only if its log has an open transaction of that producer. Any other
-// marker would end nothing, and would make the log diverge from its source.
-func (p *Partition) AppendMarker(batch []byte, bumped bool, done func(AppendResult)) *PendingAppend {
-	return p.runAppend(done, func(a *PendingAppend) (*kerr.Error, bool) {
-		if p.lead != nil && p.settings.Mirror && !p.log.InTransaction(record.Batch(batch).ProducerID()) {
-			return nil, false
-		}
-		return p.append(a, batch, -1, asMarker(bumped))
-	})
-}
-
-// appendFunc appends batches to a log. There is one for each kind of writer.
-type appendFunc func(l *commitlog.Log, batches []byte, leaderEpoch int32) (commitlog.AppendInfo, error)
-
-func asCoordinator(guard commitlog.Guard) appendFunc {
-	return func(l *commitlog.Log, batches []byte, epoch int32) (commitlog.AppendInfo, error) {
-		return l.AppendCoordinator(batches, epoch, guard)
-	}
-}
-
-func asMarker(bumped bool) appendFunc {
-	return func(l *commitlog.Log, batch []byte, epoch int32) (commitlog.AppendInfo, error) {
-		return l.AppendMarker(batch, epoch, bumped)
-	}
-}
+// leadsOnline reports whether the replica is the leader and has a usable log. p.mu is held.
+func (p *Partition) leadsOnline() bool { return p.checkOnline() == nil && p.lead != nil }
 
 // runAppend calls f with p.mu held. Unless f has queued the append, it then calls done with the
 // result.
@@ -123,10 +107,32 @@ func (p *Partition) runAppend(done func(AppendResult), f func(a *PendingAppend) 
 	return a
 }
 
-// append implements Append with p.mu held. waiting reports that the append was queued and completes
-// later.
-func (p *Partition) append(a *PendingAppend, batches []byte, acks int16, write appendFunc) (kafkaErr *kerr.Error, waiting bool) {
-	if kafkaErr := p.checkAppend(acks); kafkaErr != nil {
+// append implements Append for one request, with p.mu held. waiting reports that the append was
+// queued and completes later.
+func (p *Partition) append(a *PendingAppend, r *AppendRequest, admitted commitlog.Admitted) (kafkaErr *kerr.Error, waiting bool) {
+	switch isMirror := p.lead != nil && p.settings.Mirror; {
+	case r.LeaderEpoch != nil:
+		if kafkaErr := p.checkOnline(); kafkaErr != nil {
+			return kafkaErr, false
+		}
+		if p.lead == nil || p.lead.epoch != *r.LeaderEpoch {
+			return kerr.NotLeaderForPartition, false
+		}
+	case r.Origin == commitlog.OriginMirror:
+		return p.appendMirrored(a, r, admitted)
+	case isMirror && r.Origin == commitlog.OriginClient:
+		a.result.Reason = "The topic is a mirror (mirror.source) and does not accept records from producers."
+		return kerr.PolicyViolation, false
+	case isMirror && !p.log.InTransaction(record.Batch(r.Batches).ProducerID()):
+		// The marker would end nothing, and would make the log diverge from its source.
+		return nil, false
+	}
+	return p.write(a, r, admitted)
+}
+
+// write writes a request that the partition accepts from its origin to the log. p.mu is held.
+func (p *Partition) write(a *PendingAppend, r *AppendRequest, admitted commitlog.Admitted) (kafkaErr *kerr.Error, waiting bool) {
+	if kafkaErr := p.checkAppend(r.Acks); kafkaErr != nil {
 		if kafkaErr != kerr.NotLeaderForPartition {
 			p.traffic.CountAppend(true)
 		}
@@ -135,15 +141,15 @@ func (p *Partition) append(a *PendingAppend, batches []byte, acks int16, write a
 	var info commitlog.AppendInfo
 	err := p.dataDir.checkSpaceFor(p.topic)
 	if err == nil {
-		info, err = write(p.log, batches, p.lead.epoch)
+		info, err = p.log.Append(admitted, p.lead.epoch, r.Guard)
 	}
 	p.dataDir.recordWrite(err)
 	if err != nil {
 		p.traffic.CountAppend(true)
 		return p.appendError(a, err), false
 	}
-	p.countReceived(batches, info)
-	return nil, p.afterAppend(a, acks, info)
+	p.countReceived(r.Batches, info)
+	return nil, p.afterAppend(a, r.Acks, info)
 }
 
 // countReceived adds appended batches to the traffic metrics.

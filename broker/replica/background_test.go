@@ -20,7 +20,7 @@ import (
 // appendToAll appends a batch to each of node 1's partitions.
 func (c *cluster) appendToAll(records func() []byte) {
 	for _, p := range c.nodes[1].manager.Partitions() {
-		p.Append(records(), 1, func(r AppendResult) {
+		produce(p, records(), 1, func(r AppendResult) {
 			if r.Err != nil {
 				c.t.Errorf("append to %s: %v", p, r.Err)
 			}

@@ -45,7 +45,7 @@ func BenchmarkAppend(b *testing.B) {
 	b.SetBytes(int64(len(records)))
 	b.ReportAllocs()
 	for b.Loop() {
-		p.Append(records, -1, done)
+		produce(p, records, -1, done)
 	}
 }
 
@@ -59,7 +59,7 @@ func BenchmarkReplicatedAppend(b *testing.B) {
 	b.SetBytes(int64(len(records)))
 	b.ReportAllocs()
 	for b.Loop() {
-		p.Append(records, -1, done)
+		produce(p, records, -1, done)
 		for id := int32(2); id <= 3; id++ {
 			fetch.ReplicaID, fetch.ReplicaEpoch = id, int64(id)
 			if r := p.Fetch(fetch); r.Slice != nil {

@@ -125,7 +125,7 @@ func (x *chaos) write(id int32) {
 		x.sent++
 		value := fmt.Sprintf("v%d", x.sent)
 		acks := int16(-x.rand.IntN(2))*2 + 1
-		p.Append(batch(value, 1), acks, func(r AppendResult) {
+		produce(p, batch(value, 1), acks, func(r AppendResult) {
 			if r.Err == nil && acks == -1 {
 				x.ackedMu.Lock()
 				defer x.ackedMu.Unlock()

@@ -28,7 +28,7 @@ func TestNewTopicIsCompactedFromItsStart(t *testing.T) {
 				old, err := c.nodes[1].manager.Partition(predecessor, 0)
 				testutil.Must(t, err)
 				for range 30 {
-					old.Append(keyedBatch(t, "old", "value"), 1, func(AppendResult) {})
+					produce(old, keyedBatch(t, "old", "value"), 1, func(AppendResult) {})
 				}
 				time.Sleep(time.Minute)
 				if old.Log().PurgedOffset() == 0 {

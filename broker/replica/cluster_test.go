@@ -491,7 +491,7 @@ func batch(value string, n int) []byte {
 func (c *cluster) produce(id int32, acks int16, value string, n int) *appendOutcome {
 	c.t.Helper()
 	a := &appendOutcome{}
-	a.pending = c.partition(id).Append(batch(value, n), acks, func(r AppendResult) {
+	a.pending = produce(c.partition(id), batch(value, n), acks, func(r AppendResult) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if a.result != nil {

@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/base/invariant/strict"
 	"odradek/broker/base/testutil"
+	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 )
@@ -29,7 +30,7 @@ func TestFollowerReplicatesWhileAnotherPartitionWaitsForItsDisk(t *testing.T) {
 			elect(metadata.NoLeader)
 			p := c.of(2, 0)
 			p.update(func() {
-				_, err := p.log.AppendLeader(batch("uncommitted", 1), 0)
+				_, err := p.log.Append(p.log.Admit(batch("uncommitted", 1), commitlog.OriginClient), 0, 0)
 				testutil.Must(c.t, err)
 				p.reporter.refresh()
 				p.takeSnapshot(&p.audit.last)

@@ -30,7 +30,7 @@ func (p *Partition) endKeptTransactions(now time.Time) error {
 		}
 		batch, err := record.MarkerBatch(marker, producer.ID, producer.Epoch, now.UnixMilli())
 		if err == nil {
-			_, err = p.log.AppendMarker(batch, p.lead.epoch, false)
+			_, err = p.log.Append(p.log.Admit(batch, commitlog.OriginCoordinator), p.lead.epoch, 0)
 		}
 		if err != nil {
 			return err

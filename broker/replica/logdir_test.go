@@ -138,7 +138,7 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 		c.nodes[1].breakDir("b")
 		var appendErr error
 		done := make(chan struct{})
-		c.of(1, 1).Append(batch("x", 1), -1, func(r AppendResult) { appendErr = r.Err; close(done) })
+		produce(c.of(1, 1), batch("x", 1), -1, func(r AppendResult) { appendErr = r.Err; close(done) })
 		<-done
 		if !errors.Is(appendErr, kerr.KafkaStorageError) {
 			t.Fatalf("append error = %v, want KAFKA_STORAGE_ERROR", appendErr)
@@ -179,7 +179,7 @@ func TestReplicasOfFailedDirectoryAreNotRecreated(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {
 		c.withDirs(threeDirs...)
 		c.topics(3)
-		c.of(1, 1).Append(batch("x", 1), -1, func(AppendResult) {})
+		produce(c.of(1, 1), batch("x", 1), -1, func(AppendResult) {})
 		c.settle()
 		failed := []LogDir{threeDirs[0], threeDirs[1], threeDirs[2]}
 		failed[1].Err = errIO
@@ -208,7 +208,7 @@ func TestVitalDirectoryFailureStopsNode(t *testing.T) {
 		c.withDirs(threeDirs...)
 		c.topics(2)
 		c.nodes[1].breakDir("a")
-		c.of(1, 0).Append(batch("x", 1), -1, func(AppendResult) {})
+		produce(c.of(1, 0), batch("x", 1), -1, func(AppendResult) {})
 		c.settle()
 		if len(c.nodes[1].failed()) != 1 {
 			t.Errorf("fatal failures = %v, want one", c.nodes[1].failed())
@@ -220,7 +220,7 @@ func TestVitalDirectoryFailureStopsNode(t *testing.T) {
 		c.topics(1)
 		for i, topic := range []int{1, 2} {
 			c.nodes[1].breakDir(c.of(1, topic).dataDir.path)
-			c.of(1, topic).Append(batch("x", 1), -1, func(AppendResult) {})
+			produce(c.of(1, topic), batch("x", 1), -1, func(AppendResult) {})
 			c.settle()
 			if len(c.nodes[1].failed()) != i {
 				t.Errorf("after %d failed directories, fatal failures = %v, want %d", i+1, c.nodes[1].failed(), i)
@@ -239,7 +239,7 @@ func TestUnreportedDirectoryFailureStopsNode(t *testing.T) {
 		c.topics(2)
 		c.unreachable.Store(true)
 		c.nodes[1].breakDir("b")
-		c.of(1, 1).Append(batch("x", 1), -1, func(AppendResult) {})
+		produce(c.of(1, 1), batch("x", 1), -1, func(AppendResult) {})
 		time.Sleep(20 * time.Second)
 		if len(c.nodes[1].failed()) > 0 {
 			t.Fatalf("fatal failures after 20 s = %v, want none yet", c.nodes[1].failed())

@@ -247,7 +247,7 @@ func TestManyPartitionsReplicateAndAreDeleted(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				p.Append(batch("v", 1), -1, func(r AppendResult) {
+				produce(p, batch("v", 1), -1, func(r AppendResult) {
 					if r.Err != nil {
 						t.Error(r.Err)
 					}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/env/memenv"
 	"odradek/broker/record"
 )
@@ -17,10 +18,19 @@ func mirrored(value string, base int64, n int) []byte {
 	return b
 }
 
-func (c *cluster) mirror(leader int32, m Mirrored) *appendOutcome {
+// sourceRange is a range of the source's log; see MirrorSource.
+type sourceRange struct {
+	Batches      []byte
+	After, Start int64
+}
+
+func (c *cluster) mirror(leader int32, m sourceRange) *appendOutcome {
 	c.t.Helper()
 	p := c.partition(leader)
-	return c.await(func(done func(AppendResult)) *PendingAppend { return p.AppendMirrored(m, done) })
+	return c.await(func(done func(AppendResult)) *PendingAppend {
+		source := MirrorSource{After: m.After, Start: m.Start}
+		return submit(p, AppendRequest{Batches: m.Batches, Origin: commitlog.OriginMirror, Acks: -1, Source: source, Done: done})
+	})
 }
 
 // wantOffsetMismatch checks that an append was rejected because the log ends at end.
@@ -39,22 +49,22 @@ func TestMirrorAppendsOnlySourceRecordsAtTheirOffsets(t *testing.T) {
 		c.settings.Mirror = true
 		c.create(topicID, 1, 2, 3)
 		c.produce(1, -1, "x", 1).want(t, kerr.PolicyViolation)
-		c.mirror(1, Mirrored{After: -1}).wantOffsetMismatch(t, 0)
-		c.mirror(1, Mirrored{Batches: mirrored("a", 2, 3)}).want(t, nil)
-		c.mirror(1, Mirrored{Batches: mirrored("a", 2, 3)}).wantOffsetMismatch(t, 5)
+		c.mirror(1, sourceRange{After: -1}).wantOffsetMismatch(t, 0)
+		c.mirror(1, sourceRange{Batches: mirrored("a", 2, 3)}).want(t, nil)
+		c.mirror(1, sourceRange{Batches: mirrored("a", 2, 3)}).wantOffsetMismatch(t, 5)
 		// The records in between were lost with a previous leader.
-		c.mirror(1, Mirrored{Batches: mirrored("b", 9, 1), After: 8}).wantOffsetMismatch(t, 5)
-		c.mirror(1, Mirrored{After: 5}).want(t, nil)
-		c.mirror(1, Mirrored{Batches: mirrored("b", 4, 1), After: 5}).wantOffsetMismatch(t, 5)
+		c.mirror(1, sourceRange{Batches: mirrored("b", 9, 1), After: 8}).wantOffsetMismatch(t, 5)
+		c.mirror(1, sourceRange{After: 5}).want(t, nil)
+		c.mirror(1, sourceRange{Batches: mirrored("b", 4, 1), After: 5}).wantOffsetMismatch(t, 5)
 		c.elect(2, 1, 2, 3)
-		c.mirror(2, Mirrored{Batches: mirrored("c", 5, 1), After: 5}).want(t, nil)
+		c.mirror(2, sourceRange{Batches: mirrored("c", 5, 1), After: 5}).want(t, nil)
 		time.Sleep(time.Second)
 		c.wantSame(1, 2, 3)
-		c.mirror(1, Mirrored{After: 6}).want(t, kerr.NotLeaderForPartition)
+		c.mirror(1, sourceRange{After: 6}).want(t, kerr.NotLeaderForPartition)
 
 		c.settings.Mirror = false // promoted
 		c.configure("segment.bytes", "2000000")
-		c.mirror(2, Mirrored{Batches: mirrored("d", 6, 1), After: 6}).want(t, kerr.InvalidRequest)
+		c.mirror(2, sourceRange{Batches: mirrored("d", 6, 1), After: 6}).want(t, kerr.InvalidRequest)
 		last := c.produce(2, -1, "own", 1)
 		last.want(t, nil)
 		if got := last.get().FirstOffset; got != 6 {
@@ -79,17 +89,17 @@ func TestMirrorFollowsSourceLogStart(t *testing.T) {
 			}
 			c.wantSame(1, 2, 3)
 		}
-		c.mirror(1, Mirrored{Batches: mirrored("a", 0, 5)}).want(t, nil)
-		c.mirror(1, Mirrored{After: 5, Start: 3}).want(t, nil)
+		c.mirror(1, sourceRange{Batches: mirrored("a", 0, 5)}).want(t, nil)
+		c.mirror(1, sourceRange{After: 5, Start: 3}).want(t, nil)
 		starts(3)
 		// The source has deleted the first two records.
-		c.mirror(1, Mirrored{Batches: mirrored("b", far, 5), After: 5, Start: far + 2}).want(t, nil)
-		c.mirror(1, Mirrored{After: far + 5, Start: far + 2}).want(t, nil)
+		c.mirror(1, sourceRange{Batches: mirrored("b", far, 5), After: 5, Start: far + 2}).want(t, nil)
+		c.mirror(1, sourceRange{After: far + 5, Start: far + 2}).want(t, nil)
 		starts(far + 2)
 		c.elect(3, 1, 2, 3)
-		c.mirror(3, Mirrored{After: far + 5, Start: far + 20}).want(t, nil) // the source's log is empty
+		c.mirror(3, sourceRange{After: far + 5, Start: far + 20}).want(t, nil) // the source's log is empty
 		starts(far + 20)
-		c.mirror(3, Mirrored{Batches: mirrored("c", far+20, 1), After: far + 20, Start: far + 20}).want(t, nil)
+		c.mirror(3, sourceRange{Batches: mirrored("c", far+20, 1), After: far + 20, Start: far + 20}).want(t, nil)
 		starts(far + 20)
 	})
 }
@@ -119,11 +129,11 @@ func TestMirrorLeaderResignsIfItsLogMovesBack(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
 		c.settings.Mirror = true
 		c.create(topicID, 1)
-		c.mirror(1, Mirrored{Start: 5}).want(t, nil)
+		c.mirror(1, sourceRange{Start: 5}).want(t, nil)
 		c.nodes[1].failOnce(memenv.OpWrite)
-		c.mirror(1, Mirrored{Batches: mirrored("a", 3, 4), After: 5, Start: 5}).want(t, kerr.KafkaStorageError)
+		c.mirror(1, sourceRange{Batches: mirrored("a", 3, 4), After: 5, Start: 5}).want(t, kerr.KafkaStorageError)
 		c.settle()
-		c.mirror(1, Mirrored{Batches: mirrored("a", 3, 4), After: 3, Start: 5}).want(t, nil)
+		c.mirror(1, sourceRange{Batches: mirrored("a", 3, 4), After: 3, Start: 5}).want(t, nil)
 		if got := c.registration().LeaderEpoch; got == 0 {
 			t.Error("the leader continues in epoch 0, want a new epoch")
 		}

@@ -25,7 +25,7 @@ import (
 func (c *cluster) writeTo(id int32, topic int, acks int16, value string, n int) *appendOutcome {
 	c.t.Helper()
 	a := &appendOutcome{}
-	a.pending = c.of(id, topic).Append(batch(value, n), acks, func(r AppendResult) {
+	a.pending = produce(c.of(id, topic), batch(value, n), acks, func(r AppendResult) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.result = &r
@@ -91,7 +91,7 @@ func TestFetchSucceedsIfAMoveReplacesItsLog(t *testing.T) {
 		defer c.nodes[2].start()
 		p := c.of(1, 0)
 		// The fetch below commits this batch, and so runs the callback just before it reads.
-		p.Append(batch("first", 5), -1, func(AppendResult) {
+		produce(p, batch("first", 5), -1, func(AppendResult) {
 			testutil.Must(t, c.nodes[1].move(0, "b"))
 			c.settle()
 		})

@@ -311,7 +311,7 @@ func TestDeletedLogDoesNotReappearInRecreatedTopic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := log.AppendLeader(batch("old", 3), 0); err != nil {
+	if _, err := log.Append(log.Admit(batch("old", 3), commitlog.OriginClient), 0, 0); err != nil {
 		t.Fatal(err)
 	}
 	if err := log.Close(); err != nil {

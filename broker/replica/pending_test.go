@@ -96,10 +96,10 @@ func TestDoneMayAppendAgain(t *testing.T) {
 		var again func(r AppendResult)
 		again = func(r AppendResult) {
 			if results++; results < 10 {
-				p.Append(batch("v", 1), -1, again)
+				produce(p, batch("v", 1), -1, again)
 			}
 		}
-		p.Append(batch("v", 1), -1, again)
+		produce(p, batch("v", 1), -1, again)
 		if results != 10 {
 			t.Errorf("got %d results, want 10", results)
 		}

@@ -22,7 +22,7 @@ func TestProducerContinuesItsSequenceOnlyInARecreatedTopic(t *testing.T) {
 			b.Append(record.Record{Timestamp: time.Now().UnixMilli()})
 			built, err := b.Build()
 			testutil.Must(t, err)
-			return c.await(func(done func(AppendResult)) *PendingAppend { return p.Append(built, 1, done) })
+			return c.await(func(done func(AppendResult)) *PendingAppend { return produce(p, built, 1, done) })
 		}
 		createAndContinue(topicID).want(t, kerr.OutOfOrderSequenceNumber)
 		c.delete(topicID)

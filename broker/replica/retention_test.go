@@ -263,7 +263,7 @@ func keyedBatch(t testing.TB, key, value string) []byte {
 func (c *cluster) write(key, value string) {
 	c.t.Helper()
 	done := make(chan AppendResult, 1)
-	c.partition(1).Append(keyedBatch(c.t, key, value), -1, func(r AppendResult) { done <- r })
+	produce(c.partition(1), keyedBatch(c.t, key, value), -1, func(r AppendResult) { done <- r })
 	if r := <-done; r.Err != nil {
 		c.t.Fatal(r.Err)
 	}

@@ -79,7 +79,7 @@ func TestCostOfAThousandPartitions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.Append(batch("v", 1), -1, func(AppendResult) {})
+			produce(p, batch("v", 1), -1, func(AppendResult) {})
 		}
 		counts.wantPer(t, "write", partitions, map[memenv.Kind]int{memenv.OpWrite: 1, memenv.OpOpen: 2}) // the notes of the first epoch and the first batch
 		time.Sleep(time.Minute)

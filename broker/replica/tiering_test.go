@@ -302,7 +302,7 @@ func TestInterruptedRestartIsRepeated(t *testing.T) {
 		b.Append(record.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("a")})
 		idempotent, err := b.Build()
 		testutil.Must(c.t, err)
-		c.partition(1).Append(idempotent, 1, func(AppendResult) {})
+		produce(c.partition(1), idempotent, 1, func(AppendResult) {})
 		c.flush(1)
 		log := c.partition(1).Log()
 		c.nodes[1].stop()
@@ -355,16 +355,16 @@ func TestTieredMirrorFollowsSourceLogStart(t *testing.T) {
 		c.settings.Mirror = true
 		c.create(topicID, 1, 2)
 		for i, value := range []string{"a", "b", "c"} {
-			c.mirror(1, Mirrored{Batches: mirrored(value, int64(i), 1), After: int64(i)}).want(c.t, nil)
+			c.mirror(1, sourceRange{Batches: mirrored(value, int64(i), 1), After: int64(i)}).want(c.t, nil)
 		}
 		c.offload(1)
-		c.mirror(1, Mirrored{After: 3, Start: 1}).want(c.t, nil)
+		c.mirror(1, sourceRange{After: 3, Start: 1}).want(c.t, nil)
 		if got := c.consumerFetch(1, 0).Err; got != kerr.OffsetOutOfRange {
 			c.t.Errorf("a fetch before the source's start returned %v, want OFFSET_OUT_OF_RANGE", got)
 		}
 		c.wantConsumed(1, 1, "b", "c")
 
-		next := Mirrored{Batches: mirrored("d", 100, 1), After: 3, Start: 100}
+		next := sourceRange{Batches: mirrored("d", 100, 1), After: 3, Start: 100}
 		c.mirror(1, next).want(c.t, kerr.OffsetNotAvailable)
 		c.mirror(1, next).wantOffsetMismatch(c.t, 100)
 		next.After = 100
@@ -457,7 +457,7 @@ func (c *cluster) produceKeyed(leader int32, key, value string) {
 	b.Append(r)
 	built, err := b.Build()
 	testutil.Must(c.t, err)
-	c.await(func(done func(AppendResult)) *PendingAppend { return c.partition(leader).Append(built, 1, done) }).want(c.t, nil)
+	c.await(func(done func(AppendResult)) *PendingAppend { return produce(c.partition(leader), built, 1, done) }).want(c.t, nil)
 }
 
 // compactOften makes topic t compacted, with tombstones that expire immediately.

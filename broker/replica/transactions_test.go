@@ -22,6 +22,18 @@ func (c *cluster) await(appends func(done func(AppendResult)) *PendingAppend) *a
 	return a
 }
 
+// submit appends one request.
+func submit(p *Partition, r AppendRequest) *PendingAppend {
+	requests := []AppendRequest{r}
+	p.Append(requests)
+	return requests[0].Pending.(*PendingAppend)
+}
+
+// produce appends a producer's batches, without a guard.
+func produce(p *Partition, batches []byte, acks int16, done func(AppendResult)) *PendingAppend {
+	return submit(p, AppendRequest{Batches: batches, Acks: acks, Done: done})
+}
+
 // transact appends a batch of one record in a producer's transaction.
 func (c *cluster) transact(leader int32, producer int64, sequence int32) *appendOutcome {
 	c.t.Helper()
@@ -37,7 +49,9 @@ func (c *cluster) transact(leader int32, producer int64, sequence int32) *append
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return c.await(func(done func(AppendResult)) *PendingAppend { return p.AppendVerified(built, -1, guard, done) })
+	return c.await(func(done func(AppendResult)) *PendingAppend {
+		return submit(p, AppendRequest{Batches: built, Acks: -1, Guard: guard, Done: done})
+	})
 }
 
 func (c *cluster) end(leader int32, producer int64, kind record.ControlType, coordinatorEpoch int32) *appendOutcome {
@@ -47,7 +61,9 @@ func (c *cluster) end(leader int32, producer int64, kind record.ControlType, coo
 		c.t.Fatal(err)
 	}
 	p := c.partition(leader)
-	return c.await(func(done func(AppendResult)) *PendingAppend { return p.AppendMarker(marker, false, done) })
+	return c.await(func(done func(AppendResult)) *PendingAppend {
+		return submit(p, AppendRequest{Batches: marker, Origin: commitlog.OriginCoordinator, Acks: -1, Done: done})
+	})
 }
 
 // A leader whose session has expired may have been replaced. It must not report a sequence gap to a
@@ -100,7 +116,7 @@ func TestTransactionStateIsReplicated(t *testing.T) {
 		}
 		c.end(1, 8, record.ControlCommit, 3).want(t, nil)                               // 6
 		c.end(1, 8, record.ControlCommit, 2).want(t, kerr.TransactionCoordinatorFenced) // an older coordinator
-		stray := c.await(func(done func(AppendResult)) *PendingAppend { return c.partition(1).Append(batch("z", 1), -1, done) })
+		stray := c.await(func(done func(AppendResult)) *PendingAppend { return produce(c.partition(1), batch("z", 1), -1, done) })
 		stray.want(t, nil) // 7
 		c.elect(2, 1, 2, 3)
 		c.produce(2, -1, "next", 1).want(t, nil) // 8

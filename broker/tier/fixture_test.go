@@ -219,7 +219,7 @@ func (f *fixture) append(producer, timestamp int64, keys ...string) {
 	}
 	batch, err := b.Build()
 	testutil.Must(f.t, err)
-	_, err = f.log.AppendLeader(batch, f.epoch)
+	_, err = f.log.Append(f.log.Admit(batch, commitlog.OriginClient), f.epoch, 0)
 	testutil.Must(f.t, err)
 	f.batches = append(f.batches, batch)
 }
@@ -234,7 +234,7 @@ func (f *fixture) fill(n int) {
 func (f *fixture) finish(producer int64, outcome record.ControlType) {
 	batch, err := record.MarkerBatch(record.Marker{Type: outcome}, producer, 0, time.Now().UnixMilli())
 	testutil.Must(f.t, err)
-	_, err = f.log.AppendMarker(batch, f.epoch, false)
+	_, err = f.log.Append(f.log.Admit(batch, commitlog.OriginCoordinator), f.epoch, 0)
 	testutil.Must(f.t, err)
 	f.batches = append(f.batches, batch)
 }

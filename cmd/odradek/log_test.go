@@ -27,7 +27,7 @@ func logOnDisk(t *testing.T) string {
 		b.Append(record.Record{Timestamp: 1_700_000_000_000, Value: []byte("hello")})
 		batch, err := b.Build()
 		if err == nil {
-			_, err = l.AppendLeader(batch, 0)
+			_, err = l.Append(l.Admit(batch, commitlog.OriginClient), 0, 0)
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -176,7 +176,7 @@ func keyed(t tester, change func(b *record.Builder), records ...string) record.B
 func appendAll(t tester, l *commitlog.Log, epoch int32, batches ...record.Batch) {
 	t.Helper()
 	for _, batch := range batches {
-		_, err := l.AppendCoordinator(batch, epoch, 0)
+		_, err := l.Append(l.Admit(batch, commitlog.OriginCoordinator), epoch, 0)
 		must(t, err)
 	}
 }

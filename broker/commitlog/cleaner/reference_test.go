@@ -93,7 +93,7 @@ func TestCompactionMatchesReference(t *testing.T) {
 	clean := int64(0)
 	for i, phase := range phases {
 		for _, batch := range phase.Batches {
-			_, err := l.AppendLeader(slices.Clone(batch), 0)
+			_, err := l.Append(l.Admit(slices.Clone(batch), commitlog.OriginClient), 0, 0)
 			must(t, err)
 		}
 		clean = cleanAll(t, l, clean, 1<<20, int64(i)*10*referenceDeleteMs)

@@ -87,7 +87,7 @@ func TestRetentionMatchesReference(t *testing.T) {
 			var bytes int64
 			for _, batch := range k.batches(t, now) {
 				bytes += int64(len(batch))
-				_, err := l.AppendLeader(batch, 0)
+				_, err := l.Append(l.Admit(batch, commitlog.OriginClient), 0, 0)
 				must(t, err)
 			}
 			if bytes != k.LogBytes {

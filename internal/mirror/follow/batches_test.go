@@ -27,7 +27,7 @@ func TestChunksBridgeGapsThatExceedASegment(t *testing.T) {
 		for len(source) > 0 {
 			c, err := parseChunk(slices.Concat(source...), log.EndOffset())
 			testutil.Must(t, err)
-			if _, err := log.AppendMirrored(c.batches, 0); err != nil || log.EndOffset() != c.next {
+			if _, err := log.Append(log.Admit(c.batches, commitlog.OriginMirror), 0, 0); err != nil || log.EndOffset() != c.next {
 				t.Fatalf("%v: the chunk from %d to %d was appended up to %d, with the error %v", offsets, c.from, c.next, log.EndOffset(), err)
 			}
 			source = slices.DeleteFunc(source, func(b record.Batch) bool { return b.BaseOffset() < c.next })

@@ -73,7 +73,7 @@ func (l *log) startAt(offset int64) {
 	l.batches, l.committed = l.batches[gone:], max(0, l.committed-gone)
 }
 
-// write simulates a mirror's leader; see replica.Partition.AppendMirrored.
+// write simulates a mirror's leader; see appendMirrored in package replica.
 func (l *log) write(t *rapid.T, w *write, i int) writeResult {
 	place := w.places[i]
 	if place.After != l.end {

@@ -11,7 +11,7 @@ import (
 
 // Requests that arrive together share one write. Each gets its own result, even if one of them is
 // rejected.
-func TestAppendEachSharesOneWrite(t *testing.T) {
+func TestAppendTogetherSharesOneWrite(t *testing.T) {
 	for name, test := range map[string]struct {
 		spoil  int // index of the corrupt request, or -1
 		writes int
@@ -26,15 +26,15 @@ func TestAppendEachSharesOneWrite(t *testing.T) {
 					p := c.partition(1)
 					end := p.Log().EndOffset()
 					results := make([]AppendResult, 3)
-					requests := make([]Produced, len(results))
+					requests := make([]AppendRequest, len(results))
 					for i := range requests {
-						requests[i] = Produced{Batches: batch("v", 2), Done: func(r AppendResult) { results[i] = r }}
+						requests[i] = AppendRequest{Batches: batch("v", 2), Acks: acks, Done: func(r AppendResult) { results[i] = r }}
 					}
 					if test.spoil >= 0 {
 						requests[test.spoil].Batches[30]++
 					}
 					counts := countOps(c.nodes[1].disk)
-					p.AppendEach(requests, acks)
+					p.Append(requests)
 					counts.mu.Lock()
 					writes := counts.ops[memenv.OpWrite]
 					counts.mu.Unlock()
@@ -63,7 +63,7 @@ func TestAppendEachSharesOneWrite(t *testing.T) {
 }
 
 // A follower rejects every request.
-func TestAppendEachFailsOnFollower(t *testing.T) {
+func TestAppendTogetherFailsOnFollower(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {
 		c.create(topicID, 1, 2)
 		rejected := 0
@@ -72,7 +72,7 @@ func TestAppendEachFailsOnFollower(t *testing.T) {
 				rejected++
 			}
 		}
-		c.partition(2).AppendEach([]Produced{{Batches: batch("v", 1), Done: done}, {Batches: batch("v", 1), Done: done}}, -1)
+		c.partition(2).Append([]AppendRequest{{Batches: batch("v", 1), Acks: -1, Done: done}, {Batches: batch("v", 1), Acks: -1, Done: done}})
 		if rejected != 2 {
 			t.Errorf("%d requests were rejected, want 2", rejected)
 		}
