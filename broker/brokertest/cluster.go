@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/ports"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/admintest"
 )
 
 const (
@@ -170,47 +170,33 @@ func (c *Cluster) image() *metadata.Image {
 }
 
 // CreateTopic creates a topic, replicated as described at [Topic], and returns once every running
-// node has it in its metadata.
+// node has it in its metadata. It fails with TOPIC_ALREADY_EXISTS if the topic existed before the
+// call, but not if the active controller changes during the call.
 func (c *Cluster) CreateTopic(name string, partitions int, configs ...string) error {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = name, int32(partitions), int16(min(len(c.nodes), replicationMax))
 	for _, each := range configs {
-		key, value, ok := strings.Cut(each, "=")
-		if !ok {
+		if !strings.Contains(each, "=") {
 			return fmt.Errorf("topic %s: configuration %q is not key=value", name, each)
 		}
-		config := kmsg.NewCreateTopicsRequestTopicConfig()
-		config.Name, config.Value = key, &value
-		t.Configs = append(t.Configs, config)
 	}
-	req.Topics = append(req.Topics, t)
+	topic := admintest.Topic(name, int32(partitions), int16(min(len(c.nodes), replicationMax)), configs...)
 	ctx, cancel := context.WithTimeout(context.Background(), readyMax)
 	defer cancel()
-	if err := c.sendCreateTopic(ctx, req, name); err != nil {
+	if err := c.sendCreateTopic(ctx, topic); err != nil {
 		return fmt.Errorf("topic %s: %w", name, err)
 	}
 	return nil
 }
 
-func (c *Cluster) sendCreateTopic(ctx context.Context, req *kmsg.CreateTopicsRequest, name string) error {
+func (c *Cluster) sendCreateTopic(ctx context.Context, topic kmsg.CreateTopicsRequestTopic) error {
 	for _, n := range c.nodes {
 		b := n.running()
 		if b == nil {
 			continue
 		}
-		resp, err := b.Controller().Request(ctx, req)
-		if err != nil {
+		if err := admintest.CreateTopicOnController(ctx, b.Controller(), topic); err != nil {
 			return err
 		}
-		created := resp.(*kmsg.CreateTopicsResponse).Topics[0]
-		if err := kerr.ErrorForCode(created.ErrorCode); err != nil {
-			if created.ErrorMessage != nil {
-				err = fmt.Errorf("%w: %s", err, *created.ErrorMessage)
-			}
-			return err
-		}
-		return c.awaitTopic(ctx, name)
+		return c.awaitTopic(ctx, topic.Topic)
 	}
 	return errors.New("no node is running")
 }
