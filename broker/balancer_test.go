@@ -55,7 +55,8 @@ func TestUnregisteredNodeStopsServingUntilRestart(t *testing.T) {
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = gone
 	resp, err := req.RequestWith(ctx, client.Broker(int(leader)))
-	if err != nil || resp.ErrorCode != 0 {
+	// After a controller change, the node repeats the request. The wait below verifies the removal.
+	if err != nil || resp.ErrorCode != 0 && resp.ErrorCode != kerr.BrokerIDNotRegistered.Code {
 		t.Fatalf("unregister the node: error %v, response %+v", err, resp)
 	}
 	select {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/protocol/admintest"
 )
 
 // quickConsumers shortens the timeouts of consumer groups.
@@ -76,7 +77,7 @@ func TestConsumerGroupSurvivesRebalancesAndFailover(t *testing.T) {
 	c := startCluster(t, 3, quickConsumers...)
 	producer := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(producer)
-	if _, err := admin.CreateTopic(ctx, 4, 3, nil, "t"); err != nil {
+	if err := admintest.CreateTopic(ctx, producer, admintest.Topic("t", 4, 3)); err != nil {
 		t.Fatal(err)
 	}
 	produce(ctx, t, producer, "t", 4, 5)
@@ -87,7 +88,7 @@ func TestConsumerGroupSurvivesRebalancesAndFailover(t *testing.T) {
 	eventually(t, "two members share the partitions", func() bool { return c.isAssigned(ctx, producer, "g", 2, 4) })
 	produce(ctx, t, producer, "t", 4, 5)
 	eventually(t, "both members have consumed records", func() bool { return read.count()+readBySecond.count() >= 40 && readBySecond.count() > 0 })
-	if _, err := admin.CreateTopic(ctx, 2, 3, nil, "t2"); err != nil {
+	if err := admintest.CreateTopic(ctx, producer, admintest.Topic("t2", 2, 3)); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the new topic is assigned", func() bool { return c.isAssigned(ctx, producer, "g", 2, 6) })

@@ -18,6 +18,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/secure/tlsnet"
@@ -257,8 +258,8 @@ func (c *portCluster) changeUser(user, password string) {
 	defer client.Close()
 	if password != "" {
 		setPassword(c.t.Context(), c.t, kadm.NewClient(client), user, kadm.ScramSha256, password)
-	} else if altered, err := kadm.NewClient(client).AlterUserSCRAMs(c.t.Context(), []kadm.DeleteSCRAM{{User: user, Mechanism: kadm.ScramSha256}}, nil); err != nil || altered.Error() != nil {
-		c.t.Fatalf("deleting %s: %v", user, errors.Join(err, altered.Error()))
+	} else if err := admintest.DeleteSCRAM(c.t.Context(), client, user, int8(kadm.ScramSha256)); err != nil {
+		c.t.Fatalf("deleting %s: %v", user, err)
 	}
 	c.waitReady()
 	synctest.Wait()

@@ -2,14 +2,18 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
+	"odradek/broker/protocol/admintest"
 )
 
 // cordon sets cordoned.log.dirs for a node, or for the cluster if resource is empty. It returns the
@@ -93,30 +97,15 @@ func TestCordonedDirectoriesAcceptNoNewReplicas(t *testing.T) {
 	eventually(t, "the controller knows that node 1 is cordoned", func() bool {
 		return c.brokers[2].controller.Image().Brokers[1].Cordoned
 	})
-	placed := func(topic string, partitions int32, factor int16) (*kmsg.CreateTopicsResponse, string) {
-		req, rt := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
-		rt.Topic, rt.NumPartitions, rt.ReplicationFactor = topic, partitions, factor
-		req.Topics = append(req.Topics, rt)
-		resp, err := req.RequestWith(ctx, client)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if message := resp.Topics[0].ErrorMessage; message != nil {
-			return resp, *message
-		}
-		return resp, ""
-	}
-	if _, why := placed("elsewhere", 5, 1); why != "" {
-		t.Error(why)
-	}
+	testutil.Must(t, admintest.CreateTopic(ctx, client, admintest.Topic("elsewhere", 5, 1)))
 	eventually(t, "the topic is known", func() bool { return c.brokers[2].controller.Image().Topics["elsewhere"] != nil })
 	for _, p := range c.brokers[2].controller.Image().Topics["elsewhere"].Partitions {
 		if p.Replicas[0] != 2 {
 			t.Errorf("replicas = %v, want node 2 because node 1 is cordoned", p.Replicas)
 		}
 	}
-	if resp, why := placed("both", 1, 2); resp.Topics[0].ErrorCode != kerr.InvalidReplicationFactor.Code || !strings.Contains(why, "cordoned") {
-		t.Errorf("two replicas with one uncordoned node: got %s, want INVALID_REPLICATION_FACTOR", why)
+	if resp, err := kadm.NewClient(client).CreateTopic(ctx, 1, 2, nil, "both"); !errors.Is(err, kerr.InvalidReplicationFactor) || !strings.Contains(resp.ErrMessage, "cordoned") {
+		t.Errorf("two replicas with one uncordoned node: got %v %s, want INVALID_REPLICATION_FACTOR", err, resp.ErrMessage)
 	}
 	create(ctx, t, client, "chosen", []int32{1}) // an explicit assignment overrides the cordon
 
@@ -124,7 +113,5 @@ func TestCordonedDirectoriesAcceptNoNewReplicas(t *testing.T) {
 		t.Fatal(why)
 	}
 	eventually(t, "node 1 is no longer cordoned", func() bool { return !c.brokers[2].controller.Image().Brokers[1].Cordoned })
-	if _, why := placed("both", 1, 2); why != "" {
-		t.Error(why)
-	}
+	testutil.Must(t, admintest.CreateTopic(ctx, client, admintest.Topic("both", 1, 2)))
 }

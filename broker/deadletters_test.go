@@ -18,6 +18,7 @@ import (
 	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/share/state"
 )
 
@@ -43,13 +44,8 @@ func newLetterCluster(c *testCluster) *letterCluster {
 
 func (c *letterCluster) addTopic(name string, partitions int32, settings ...string) {
 	c.t.Helper()
-	values := map[string]*string{"retention.ms": new("-1")}
-	for _, setting := range settings {
-		key, value, _ := strings.Cut(setting, "=")
-		values[key] = &value
-	}
-	_, err := c.admin.CreateTopic(c.t.Context(), partitions, int16(len(c.brokers)), values, name)
-	testutil.Must(c.t, err)
+	topic := admintest.Topic(name, partitions, int16(len(c.brokers)), append([]string{"retention.ms=-1"}, settings...)...)
+	testutil.Must(c.t, admintest.CreateTopic(c.t.Context(), c.root, topic))
 }
 
 // alter sets each KEY=VALUE of a resource, and deletes each KEY.

@@ -17,15 +17,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/tier/store"
 )
 
@@ -288,15 +287,8 @@ func (s *site) withClient(use func(ctx context.Context, client *kgo.Client), opt
 func (s *site) create(name string, replicas ...int32) {
 	s.t.Helper()
 	s.withClient(func(ctx context.Context, client *kgo.Client) {
-		topic := kmsg.NewCreateTopicsRequestTopic()
-		topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
-		topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
-		topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "segment.ms", Value: kmsg.StringPtr("1000")}}
-		req := kmsg.NewPtrCreateTopicsRequest()
-		req.Topics = append(req.Topics, topic)
-		resp, err := req.RequestWith(ctx, client)
-		if err != nil || resp.Topics[0].ErrorCode != 0 {
-			s.t.Fatalf("creating topic %s failed: response %+v, error %v", name, resp, err)
+		if err := admintest.CreateTopic(ctx, client, admintest.AssignedTopic(name, [][]int32{replicas}, "segment.ms=1000")); err != nil {
+			s.t.Fatalf("creating topic %s failed: %v", name, err)
 		}
 	})
 }
@@ -344,7 +336,6 @@ func (s *site) electUnclean(topic string) {
 	s.t.Helper()
 	time.Sleep(time.Second)
 	s.withClient(func(ctx context.Context, client *kgo.Client) {
-		results, err := kadm.NewClient(client).ElectLeaders(ctx, kadm.ElectLiveReplica, kadm.TopicsSet{topic: {0: {}}})
-		testutil.Must(s.t, errors.Join(err, results[topic][0].Err))
+		testutil.Must(s.t, admintest.ElectUnclean(ctx, client, topic, 0))
 	})
 }

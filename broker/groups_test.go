@@ -18,6 +18,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/secure/oauth"
 	"odradek/broker/secure/tlsnet"
 	"odradek/broker/tier/store"
@@ -286,7 +287,7 @@ func TestCoordinatorFailoverKeepsCommittedOffsets(t *testing.T) {
 	c := startCluster(t, 3, config.Property{Key: "min.insync.replicas", Value: "2"})
 	producer := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(producer)
-	if _, err := admin.CreateTopic(ctx, 4, 3, nil, "t"); err != nil {
+	if err := admintest.CreateTopic(ctx, producer, admintest.Topic("t", 4, 3)); err != nil {
 		t.Fatal(err)
 	}
 	produce(ctx, t, producer, "t", 4, 5)

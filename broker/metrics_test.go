@@ -9,13 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/invariant"
 	"odradek/broker/config"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/wire"
 )
 
@@ -121,7 +121,7 @@ func TestMetricsReflectTrafficAndNodeLoss(t *testing.T) {
 	if c.sum("odradek_topic_failed_appends_total t") == 0 {
 		t.Error("the rejected append was not counted")
 	}
-	if _, err := kadm.NewClient(client).DeleteTopic(ctx, "t"); err != nil {
+	if err := admintest.DeleteTopic(ctx, client, "t"); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the deleted topic's metrics are removed", func() bool {

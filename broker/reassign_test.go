@@ -13,6 +13,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/admintest"
 )
 
 // The test moves a partition from one pair of nodes to another under load. Reads and writes
@@ -125,13 +126,11 @@ func TestReassignmentSurvivesControllerFailover(t *testing.T) {
 	if n := moving(ctx, t, client); n != 3 {
 		t.Errorf("%d topics are being reassigned, want 3", n)
 	}
-	if _, err := admin.DeleteTopic(ctx, "deleted"); err != nil {
+	if err := admintest.DeleteTopic(ctx, client, "deleted"); err != nil {
 		t.Error(err)
 	}
-	var req kadm.AlterPartitionAssignmentsReq
-	req.CancelAssign("back", 0)
-	if resp, err := admin.AlterPartitionAssignments(ctx, req); err != nil || resp.Error() != nil {
-		t.Errorf("cancelling the reassignment returned %v and error %v, want success", resp, err)
+	if err := admintest.CancelReassignment(ctx, client, "back", 0); err != nil {
+		t.Errorf("cancelling the reassignment returned %v, want success", err)
 	}
 	eventually(t, "the reassignment is cancelled", func() bool {
 		p := c.partition("back")
@@ -171,20 +170,7 @@ func (c *testCluster) partition(topic string) *metadata.Partition {
 // create creates a topic with one partition for each of the given replica sets.
 func create(ctx context.Context, t *testing.T, client *kgo.Client, topic string, replicas ...[]int32) {
 	t.Helper()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	rt := kmsg.NewCreateTopicsRequestTopic()
-	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = topic, -1, -1
-	for i, each := range replicas {
-		a := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-		a.Partition, a.Replicas = int32(i), each
-		rt.ReplicaAssignment = append(rt.ReplicaAssignment, a)
-	}
-	req.Topics = append(req.Topics, rt)
-	resp, err := req.RequestWith(ctx, client)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-	}
-	if err != nil {
+	if err := admintest.CreateTopic(ctx, client, admintest.AssignedTopic(topic, replicas)); err != nil {
 		t.Fatalf("create %s: %v", topic, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 func TestTopicRecreatedWithoutCoordinatorHasNoOffsets(t *testing.T) {
@@ -29,8 +30,7 @@ func TestTopicRecreatedWithoutCoordinatorHasNoOffsets(t *testing.T) {
 		}
 
 		c.silence(coordinator, active, 6-active-coordinator)
-		_, err := admin.DeleteTopic(ctx, "t")
-		testutil.Must(t, err)
+		testutil.Must(t, admintest.DeleteTopic(ctx, client, "t"))
 		create(ctx, t, client, "t", []int32{int32(active)})
 		if !c.brokers[active].controller.Current().Alive(int32(coordinator)) {
 			t.Fatal("the coordinator was replaced before the topic")

@@ -13,6 +13,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/admintest"
 )
 
 // The test uses Kafka's configurations for nodes with a single role. Clients see only the brokers,
@@ -31,7 +32,8 @@ func TestSeparateControllerAndBrokerRoles(t *testing.T) {
 	}
 	c.waitReady()
 
-	admin := kadm.NewClient(c.client(kgo.SeedBrokers("node4:9092")))
+	adminClient := c.client(kgo.SeedBrokers("node4:9092"))
+	admin := kadm.NewClient(adminClient)
 	nodes, err := admin.ListBrokers(ctx)
 	if err != nil || !slices.Equal(nodes.NodeIDs(), []int32{4, 5}) {
 		t.Fatalf("clients see the nodes %v with error %v, want 4 and 5", nodes.NodeIDs(), err)
@@ -39,7 +41,7 @@ func TestSeparateControllerAndBrokerRoles(t *testing.T) {
 	if _, err := admin.CreateTopic(ctx, 1, 3, nil, "wide"); err == nil || !strings.Contains(err.Error(), "REPLICATION_FACTOR") {
 		t.Errorf("three replicas on two brokers: got error %v, want INVALID_REPLICATION_FACTOR", err)
 	}
-	if _, err := admin.CreateTopic(ctx, 6, 2, nil, "t"); err != nil {
+	if err := admintest.CreateTopic(ctx, adminClient, admintest.Topic("t", 6, 2)); err != nil {
 		t.Fatal(err)
 	}
 	client := c.client(kgo.SeedBrokers("node5:9092"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"),

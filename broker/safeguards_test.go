@@ -9,13 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/admintest"
 )
 
 // inBubble runs a test on three nodes with the same settings, in the simulated time of synctest.
@@ -162,14 +161,9 @@ func TestDeletionFreesThePartitionBudgetImmediately(t *testing.T) {
 	inBubble(t, []config.Property{{Key: "max.broker.partitions", Value: "20"}}, func(t *testing.T, c *firewalledCluster) {
 		client := c.client()
 		for _, topic := range []string{"a", "b", "c"} {
-			creation := &kmsg.CreateTopicsRequest{TimeoutMillis: 5000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 15, ReplicationFactor: 3}}}
-			created, err := creation.RequestWith(t.Context(), client.Broker(1))
-			testutil.Must(t, err)
-			testutil.Must(t, kerr.ErrorForCode(created.Topics[0].ErrorCode))
+			testutil.Must(t, admintest.CreateTopic(t.Context(), client.Broker(1), admintest.Topic(topic, 15, 3)))
 			time.Sleep(5 * time.Second)
-			deletion := &kmsg.DeleteTopicsRequest{TimeoutMillis: 5000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: &topic}}}
-			_, err = deletion.RequestWith(t.Context(), client.Broker(1))
-			testutil.Must(t, err)
+			testutil.Must(t, admintest.DeleteTopic(t.Context(), client.Broker(1), topic))
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/protocol/admintest"
 )
 
 // quickShares shortens the timeouts of share groups.
@@ -123,7 +124,7 @@ func testShareGroupAcceptsEachRecordOnce(t *testing.T) {
 	c := startCluster(t, 3, quickShares...)
 	producer := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	admin := kadm.NewClient(producer)
-	if _, err := admin.CreateTopic(ctx, 2, 3, nil, "t"); err != nil {
+	if err := admintest.CreateTopic(ctx, producer, admintest.Topic("t", 2, 3)); err != nil {
 		t.Fatal(err)
 	}
 	fromEarliest(ctx, t, producer, "s")

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
+	"odradek/broker/protocol/admintest"
 )
 
 var fewTransactionPartitions = []config.Property{
@@ -24,11 +25,7 @@ var fewTransactionPartitions = []config.Property{
 // createTopic creates a topic with a replica on every node.
 func (c *testCluster) createTopic(ctx context.Context, topic string, partitions int32) {
 	c.t.Helper()
-	admin := kadm.NewClient(c.client())
-	eventually(c.t, "topic "+topic, func() bool {
-		resp, err := admin.CreateTopic(ctx, partitions, int16(len(c.brokers)), map[string]*string{"min.insync.replicas": kadm.StringPtr("1")}, topic)
-		return err == nil && (resp.Err == nil || errors.Is(resp.Err, kerr.TopicAlreadyExists))
-	})
+	testutil.Must(c.t, admintest.CreateTopic(ctx, c.client(), admintest.Topic(topic, partitions, int16(len(c.brokers)), "min.insync.replicas=1")))
 }
 
 // read waits until no transaction is open, and counts the topic's records by value at the given

@@ -14,11 +14,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 // sessionTimeout is the brokers' session timeout. It is long enough that, even on a busy machine, a
@@ -76,7 +75,7 @@ func killLeader(t *testing.T, in *input, c *cluster, admin *kadm.Client, topic s
 	if err := <-read; err != nil {
 		t.Errorf("consuming during the failover: %v", err)
 	}
-	restoreLeader(t, admin, topic, victim)
+	restoreLeader(t, client(t, c), topic, victim)
 	if err := franzConsume(t, c, topic, newCollector(in)); err != nil {
 		t.Errorf("consuming from the restarted node: %v", err)
 	}
@@ -107,7 +106,7 @@ func killLeaderUnderKcat(t *testing.T, c *cluster) {
 	if err := <-written; err != nil {
 		t.Fatal(err)
 	}
-	restoreLeader(t, admin, topic, victim)
+	restoreLeader(t, client(t, c), topic, victim)
 	collected := newCollector(in)
 	kcatConsume(t, c, topic, 0, collected)
 	if collected.left != 0 {
@@ -232,16 +231,7 @@ func createTopicLedBy(t *testing.T, c *cluster, name string, node int32) string 
 			replicas = append(replicas, other+1)
 		}
 	}
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Partition: 0, Replicas: replicas}}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis, req.Topics = int32(eventTimeout.Milliseconds()), append(req.Topics, topic)
-	resp, err := req.RequestWith(t.Context(), client(t, c))
-	if err == nil {
-		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-	}
-	if err != nil {
+	if err := admintest.CreateTopic(t.Context(), client(t, c), admintest.AssignedTopic(name, [][]int32{replicas})); err != nil {
 		t.Fatal(err)
 	}
 	awaitTopic(t, c, name)
@@ -249,16 +239,13 @@ func createTopicLedBy(t *testing.T, c *cluster, name string, node int32) string 
 }
 
 // restoreLeader waits until the node has rejoined the ISR and then elects it as leader.
-func restoreLeader(t *testing.T, admin *kadm.Client, topic string, node int32) {
+func restoreLeader(t *testing.T, cl *kgo.Client, topic string, node int32) {
 	t.Helper()
+	admin := kadm.NewClient(cl)
 	testutil.EventuallyWithin(t, eventTimeout, fmt.Sprintf("node %d to rejoin the ISR", node), func() bool {
 		return slices.Contains(partitionOf(t, admin, topic).ISR, node)
 	})
-	results, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{topic: {0: {}}})
-	if err == nil {
-		err = results[topic][0].Err
-	}
-	if err != nil {
+	if err := admintest.ElectPreferred(t.Context(), cl, topic, 0); err != nil {
 		t.Fatal(err)
 	}
 	testutil.EventuallyWithin(t, eventTimeout, fmt.Sprintf("node %d to become the leader", node), func() bool {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 const (
@@ -58,7 +59,7 @@ func startLoad(t *testing.T, topic string, options []kgo.Opt) *load {
 	t.Helper()
 	l := &load{topic: topic, options: options, acked: map[position]uint64{}, read: map[position]uint64{}, committed: map[int32]int64{}, last: map[int32]time.Time{}}
 	producer := l.client(t, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if _, err := kadm.NewClient(producer).CreateTopic(t.Context(), loadPartitions, clusterNodes, nil, topic); err != nil {
+	if err := admintest.CreateTopic(t.Context(), producer, admintest.Topic(topic, loadPartitions, clusterNodes)); err != nil {
 		t.Fatal(err)
 	}
 	// The producer fails its records if a leader learns of the topic a few retries too late.

@@ -21,6 +21,7 @@ import (
 	"odradek/broker/base/ports"
 	"odradek/broker/base/testutil"
 	"odradek/broker/metrics"
+	"odradek/broker/protocol/admintest"
 )
 
 const deployDir = "../deploy/"
@@ -158,7 +159,7 @@ func (c *cluster) generateTraffic(t *testing.T) {
 	}
 	defer cl.Close()
 	admin := kadm.NewClient(cl)
-	if _, err := admin.CreateTopic(t.Context(), 1, clusterNodes, nil, "watched"); err != nil {
+	if err := admintest.CreateTopic(t.Context(), cl, admintest.Topic("watched", 1, clusterNodes)); err != nil {
 		t.Fatal(err)
 	}
 	for range 10 {

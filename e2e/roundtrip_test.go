@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 const roundTripPartitions = 3
@@ -81,7 +81,7 @@ func client(t *testing.T, c *cluster, options ...kgo.Opt) *kgo.Client {
 
 func createTopic(t *testing.T, c *cluster, name string, partitions int32) string {
 	t.Helper()
-	if _, err := kadm.NewClient(client(t, c)).CreateTopic(t.Context(), partitions, 3, nil, name); err != nil {
+	if err := admintest.CreateTopic(t.Context(), client(t, c), admintest.Topic(name, partitions, 3)); err != nil {
 		t.Fatal(err)
 	}
 	awaitTopic(t, c, name)

@@ -26,6 +26,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/record"
 )
 
@@ -205,23 +206,15 @@ func (w *world) must(err error) {
 
 // createTopic makes a partition that the first node leads, and waits until it does with all replicas in sync.
 func (w *world) createTopic(nodes int, configs map[string]string) {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version, req.TimeoutMillis = 4, 10_000
-	topic, assignment := kmsg.NewCreateTopicsRequestTopic(), kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "t", -1, -1
+	var replicas []int32
 	for id := 1; id <= nodes; id++ {
-		assignment.Replicas = append(assignment.Replicas, int32(id))
+		replicas = append(replicas, int32(id))
 	}
-	topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
+	var settings []string
 	for key, value := range configs {
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: kmsg.StringPtr(value)})
+		settings = append(settings, key+"="+value)
 	}
-	req.Topics = append(req.Topics, topic)
-	answer := new(kmsg.CreateTopicsResponse)
-	w.ask(req, answer)
-	if code := answer.Topics[0].ErrorCode; code != 0 {
-		w.t.Fatalf("the topic was not made: error %d", code)
-	}
+	w.must(admintest.CreateTopic(w.t.Context(), w, admintest.AssignedTopic("t", [][]int32{replicas}, settings...)))
 	for {
 		time.Sleep(100 * time.Millisecond)
 		about, metadata := kmsg.NewPtrMetadataRequest(), new(kmsg.MetadataResponse)
@@ -231,6 +224,14 @@ func (w *world) createTopic(nodes int, configs map[string]string) {
 			return
 		}
 	}
+}
+
+// Request implements kmsg.Requestor for admintest.CreateTopic, whose requests all have a version 4.
+func (w *world) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	req.SetVersion(4)
+	resp := req.ResponseKind()
+	w.ask(req, resp)
+	return resp, nil
 }
 
 // ask sends a request and reads its answer.

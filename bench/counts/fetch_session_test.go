@@ -7,16 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/record"
 )
 
 // createIdleTopic adds the topic "idle" and waits until its followers have caught up.
 func (w *world) createIdleTopic(partitions, replicas int) {
-	req, resp := kmsg.NewPtrCreateTopicsRequest(), new(kmsg.CreateTopicsResponse)
-	req.Version, req.TimeoutMillis = 4, 10_000
-	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "idle", NumPartitions: int32(partitions), ReplicationFactor: int16(replicas)}}
-	w.ask(req, resp)
-	w.must(kerr.ErrorForCode(resp.Topics[0].ErrorCode))
+	w.must(admintest.CreateTopic(w.t.Context(), w, admintest.Topic("idle", int32(partitions), int16(replicas))))
 	time.Sleep(10 * time.Second)
 }
 

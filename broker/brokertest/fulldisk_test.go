@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 // record is larger than any space that a full disk may free by chance, as when a file is replaced.
@@ -123,8 +124,8 @@ func TestFullClusterCanFreeDiskSpace(t *testing.T) {
 		if deleted, err := admin.DeleteRecords(t.Context(), offsets); err != nil || deleted.Error() != nil {
 			t.Errorf("deleting records failed: request error %v, partition error %v", err, deleted.Error())
 		}
-		if deleted, err := admin.DeleteTopics(t.Context(), "other"); err != nil || deleted.Error() != nil {
-			t.Errorf("deleting a topic failed: request error %v, topic error %v", err, deleted.Error())
+		if err := admintest.DeleteTopic(t.Context(), newClient(t, c), "other"); err != nil {
+			t.Errorf("deleting a topic failed: %v", err)
 		}
 		limit := "1048576"
 		altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.bytes", Value: &limit}}, "t")
@@ -163,7 +164,7 @@ func TestGroupsWorkOnFullDisks(t *testing.T) {
 				t.Fatal("commits have taken more than half of the reserve of 1 MiB")
 			}
 		}
-		if _, err := admin.DeleteTopic(t.Context(), "t"); err != nil {
+		if err := admintest.DeleteTopic(t.Context(), newClient(t, c), "t"); err != nil {
 			t.Errorf("deleting a topic after groups have used their space: %v", err)
 		}
 	})

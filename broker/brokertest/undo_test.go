@@ -18,6 +18,7 @@ import (
 	_ "odradek/broker/base/invariant/strict" // a failover would hide a violation
 	"odradek/broker/brokertest"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 )
@@ -54,8 +55,13 @@ func (c *undoCluster) kept() []changes.KeptTopic {
 	return topics
 }
 
+func (c *undoCluster) create(replicationFactor int16) {
+	c.t.Helper()
+	c.must(nil, admintest.CreateTopic(c.t.Context(), c.client(), admintest.Topic("t", 1, replicationFactor)))
+}
+
 func (c *undoCluster) delete() {
-	c.must(c.admin().DeleteTopic(c.t.Context(), "t"))
+	c.must(nil, admintest.DeleteTopic(c.t.Context(), c.client(), "t"))
 	time.Sleep(time.Second)
 	c.id = cmp.Or(c.id, c.kept()[0].ID)
 }
@@ -109,7 +115,7 @@ func TestUndoRestoresRecordsAndOffsetsAfterFailures(t *testing.T) {
 		c.Node(stale).Kill()
 		produce(t, c.client(), "b")
 		c.delete()
-		c.must(c.admin().CreateTopic(t.Context(), 1, 3, nil, "t"))
+		c.create(3)
 		produce(t, c.client(), "new")
 		up, down := stale%3+1, (stale+1)%3+1
 		c.must(nil, errors.Join(c.Node(down).Shutdown(), c.Node(up).Shutdown()))
@@ -140,7 +146,7 @@ func TestUndoFindsTheLogOfANodeThatMissedIt(t *testing.T) {
 	for _, snapshotEntries := range []string{"0", "1"} {
 		inBubble(t, func(t *testing.T) {
 			c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3), brokertest.Set("internal.metadata.snapshot.entries", snapshotEntries))}
-			c.must(c.admin().CreateTopic(t.Context(), 1, 1, nil, "t"))
+			c.create(1)
 			produce(t, c.client(), "a")
 			only := c.Leader("t", 0)
 			only.Kill()
@@ -201,7 +207,7 @@ func TestUndoRestoresAnEmptyPartitionAfterAPowerLoss(t *testing.T) {
 func TestUndoRestoresAnEmptyPartitionWhoseNodeMissedTheDeletion(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3))}
-		c.must(c.admin().CreateTopic(t.Context(), 1, 1, nil, "t"))
+		c.create(1)
 		time.Sleep(time.Second)
 		node := c.Leader("t", 0)
 		node.PowerLoss() // An empty log is not synced.
@@ -345,9 +351,10 @@ func (c *undoCluster) replace(name string) error {
 // recreate deletes t and creates it again. It returns the name that the newer topic would be given.
 func (c *undoCluster) recreate() string {
 	c.delete()
-	newer, err := c.admin().CreateTopic(c.t.Context(), 1, 3, nil, "t")
-	c.must(nil, err)
-	return kept.DisplacedName(kept.NeutralBase, metadata.UUID(newer.ID))
+	c.must(nil, c.CreateTopic("t", 1))
+	topics, err := c.admin().ListTopics(c.t.Context(), "t")
+	c.must(nil, errors.Join(err, topics.Error()))
+	return kept.DisplacedName(kept.NeutralBase, metadata.UUID(topics["t"].ID))
 }
 
 func (c *undoCluster) expectOffsets(want map[string]int64) {
@@ -466,7 +473,7 @@ func TestRestoredOffsetsTopicHasNoStaleMembersAndNoGaps(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := startQuiet(t, brokertest.Set("offsets.topic.num.partitions", "1"))
 		member := c.join("g", 1)
-		c.must(c.admin().DeleteTopic(t.Context(), metadata.GroupTopic))
+		c.must(nil, admintest.DeleteTopic(t.Context(), c.client(), metadata.GroupTopic))
 		time.Sleep(10 * time.Second)
 		member.Close() // only the newer topic records that it has left
 		c.id = c.kept()[0].ID
@@ -529,7 +536,7 @@ func TestReplaceRestoresAnOffsetThatWasCommittedDuringTheDeletion(t *testing.T) 
 			c.must(admin.DeleteTopics(t.Context(), order...))
 			cancel()
 			time.Sleep(time.Second)
-			c.must(admin.CreateTopic(t.Context(), 1, 3, nil, "t"))
+			c.create(3)
 			ids := map[string]string{}
 			for _, topic := range c.kept() {
 				ids[topic.Name] = topic.ID

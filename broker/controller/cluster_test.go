@@ -17,6 +17,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/admintest"
 )
 
 // cluster is a set of nodes in one process, with an in-memory network and disks.
@@ -166,16 +167,8 @@ func createTopic(t *testing.T, n *testNode, name string, partitions int32, facto
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, factor
-	req.Topics = append(req.Topics, topic)
-	resp, err := n.Request(ctx, req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if code := resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode; code != 0 {
-		t.Fatalf("CreateTopics failed with error code %d: %v", code, *resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorMessage)
+	if err := admintest.CreateTopicOnController(ctx, n, admintest.Topic(name, partitions, factor)); err != nil {
+		t.Fatalf("creating topic %s failed: %v", name, err)
 	}
 	if n.Image().Topics[name] == nil {
 		t.Fatal("the local image lacks the topic after the request")

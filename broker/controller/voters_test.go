@@ -340,7 +340,9 @@ func TestRemovedMemberIsNotDialled(t *testing.T) {
 		defer cancel()
 		req := kmsg.NewPtrUnregisterBrokerRequest()
 		req.BrokerID = 4
-		if resp, err := c.nodes[1].Request(ctx, req); err != nil || resp.(*kmsg.UnregisterBrokerResponse).ErrorCode != 0 {
+		// After a controller change, node 1 repeats the request. The members verify the removal.
+		accepted := []int16{0, kerr.BrokerIDNotRegistered.Code}
+		if resp, err := c.nodes[1].Request(ctx, req); err != nil || !slices.Contains(accepted, resp.(*kmsg.UnregisterBrokerResponse).ErrorCode) {
 			t.Fatalf("UnregisterBroker = %+v, %v; want success", resp, err)
 		}
 		time.Sleep(30 * time.Second)

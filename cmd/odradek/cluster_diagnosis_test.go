@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 func writeTemp(t *testing.T, content string) string {
@@ -58,10 +59,8 @@ func TestDiagnosisWaitsForElection(t *testing.T) {
 
 func TestUnregisteredNodeCanBeDrained(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(3))
-	runSteps(t, c, []step{
-		{line: "topic --create --topic t --replica-assignment 1:3,2:3"},
-		{line: "quorum remove-controller --controller-id 3"},
-	})
+	createTopic(t, c.Bootstrap()[0], admintest.AssignedTopic("t", [][]int32{{1, 3}, {2, 3}}))
+	runSteps(t, c, []step{{line: "quorum remove-controller --controller-id 3"}})
 	c.Node(3).Kill()
 	runSteps(t, c, []step{{line: "quorum unregister --id 3"}})
 	awaitOutput(t, c, "doctor", "node 3 is not registered, but still has 2 replicas … odradek cluster drain 3 … !node 3 is down")
@@ -72,8 +71,8 @@ func TestUnregisteredNodeCanBeDrained(t *testing.T) {
 
 func TestPinCommands(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(2), brokertest.Topic("automatic", 1))
+	createTopic(t, c.Bootstrap()[0], admintest.AssignedTopic("manual", [][]int32{{1}}))
 	runSteps(t, c, []step{
-		{line: "topic --create --topic manual --replica-assignment 1"},
 		{line: "cluster pin --node 2", want: "node 2 is pinned"},
 		{line: "cluster status", want: "  nodes: 2\n  topics: manual\n"},
 		{line: "topic --describe --topic manual", want: "!pinned"},
@@ -91,8 +90,8 @@ func TestPinCommands(t *testing.T) {
 func TestUnthrottleRemovesLeftoverThrottles(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(2))
 	moves := writeTemp(t, `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [2]}]}`)
+	createTopic(t, c.Bootstrap()[0], admintest.AssignedTopic("t", [][]int32{{1}}))
 	runSteps(t, c, []step{
-		{line: "topic --create --topic t --replica-assignment 1"},
 		{line: "config --alter --broker 1 --add-config leader.replication.throttled.rate=777000000"},
 		{line: "reassign --execute --throttle 100000000 --reassignment-json-file " + moves},
 	})

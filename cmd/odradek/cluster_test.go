@@ -77,7 +77,7 @@ func TestLocalClusterSurvivesKillAndRestart(t *testing.T) {
 			t.Errorf("GET %s: got %d %s, want 200", url, status, resp)
 		}
 	}
-	mustRun(t, "", append(at, "topic", "--create", "--partitions", "1")...)
+	mustRun(t, "", append(at, "topic", "--create", "--partitions", "1", "--if-not-exists")...)
 	if r := mustRun(t, "", append(at, "topic", "--describe")...); !strings.Contains(r.stdout, "ReplicationFactor: 3") {
 		t.Errorf("not replicated by default: got %+v, want %q", r, "ReplicationFactor: 3")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 var offlineAdvice = regexp.MustCompile(`(?m)partition is offline.*?: ((?:echo|odradek) .*)\.$`)
@@ -35,7 +36,7 @@ func followOfflineAdvice(t *testing.T, c *brokertest.Cluster, cause string) {
 
 func TestDoctorResolvesLossOfOnlyReplica(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(4))
-	runSteps(t, c, []step{{line: "topic --create --topic t --replica-assignment 4"}})
+	createTopic(t, c.Bootstrap()[0], admintest.AssignedTopic("t", [][]int32{{4}}))
 	c.Node(4).Kill()
 	awaitOutput(t, c, "doctor", "partition is offline")
 	runSteps(t, c, []step{{line: "cluster decommission 4 --yes", want: "only complete copy of t-0 … odradek doctor", fails: true}})
@@ -45,7 +46,7 @@ func TestDoctorResolvesLossOfOnlyReplica(t *testing.T) {
 
 func TestDoctorResolvesWaitForComparison(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Nodes(4))
-	runSteps(t, c, []step{{line: "topic --create --topic t --replica-assignment 1:4 --config min.insync.replicas=2"}})
+	createTopic(t, c.Bootstrap()[0], admintest.AssignedTopic("t", [][]int32{{1, 4}}, "min.insync.replicas=2"))
 	testutil.Must(t, c.Node(4).Shutdown())
 	c.Node(1).Kill()
 	testutil.Must(t, c.Node(1).Start())

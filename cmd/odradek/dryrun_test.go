@@ -24,6 +24,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
 	"odradek/internal/admin/operate"
@@ -125,9 +126,9 @@ func TestDryRunsChangeNothing(t *testing.T) {
 		"TOPICS", writeTemp(t, `{"version": 1, "topics": [{"topic": "t"}]}`))
 	// Node 3 is a cordoned voter without replicas, and node 4 is no voter. Topic t is large enough to
 	// unbalance the cluster wherever the other topics are placed.
+	createTopic(t, current.Bootstrap()[0], admintest.AssignedTopic("t", slices.Repeat([][]int32{{1, 2}, {2, 1}}, 6)))
 	runSteps(t, current, []step{
 		{line: "quorum remove-controller --controller-id 4"},
-		{line: "topic --create --topic t --replica-assignment 1:2,2:1" + strings.Repeat(",1:2,2:1", 5)},
 		{line: "produce --topic t " + shareHeaders("t", 0), input: numberedLines(0, 8)},
 		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
 		{line: "changes --group g", want: "reset-offsets"},

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 // A topic is moved with a throttle, and rolled back with the assignment that --execute printed.
@@ -25,7 +26,7 @@ func TestReassignAndRollBack(t *testing.T) {
 	reassign := func(line string) result {
 		return execute(t, "", append(strings.Fields("reassign "+line), "--bootstrap-server", c.Bootstrap()[0])...)
 	}
-	runSteps(t, c, []step{{line: "topic --create --topic t --replica-assignment 1:2,2:1"}})
+	createTopic(t, c.Bootstrap()[0], admintest.AssignedTopic("t", [][]int32{{1, 2}, {2, 1}}))
 	topics := file("topics", `{"version": 1, "topics": [{"topic": "t"}]}`)
 	r := reassign("--generate --broker-list 3,1 --topics-to-move-json-file " + topics)
 	_, proposed, found := strings.Cut(r.stdout, "Proposed partition reassignment configuration\n")

@@ -15,6 +15,7 @@ import (
 
 	"odradek/broker/base/ports"
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 // Commands wait for a cluster that is not ready, report why, and finally fail with an error that
@@ -24,8 +25,8 @@ func TestCommandsReportWhyTheyWait(t *testing.T) {
 	bootstrap, pids := clusterUp(t, dir, port, 3)
 	t.Cleanup(func() { mustRun(t, "", "cluster", "down", "--dir", dir) })
 	at := []string{"--bootstrap-server", bootstrap}
-	mustRun(t, "", append(at, "topic", "--create", "--topic", "all", "--partitions", "1", "--replication-factor", "3", "--config", "min.insync.replicas=3")...)
-	mustRun(t, "", append(at, "topic", "--create", "--topic", "single", "--partitions", "6", "--replication-factor", "1")...) // some of them on each node
+	createTopic(t, bootstrap, admintest.Topic("all", 1, 3, "min.insync.replicas=3"))
+	createTopic(t, bootstrap, admintest.Topic("single", 6, 1)) // some of them on each node
 	if err := syscall.Kill(pids[2], syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"strings"
+
+	"odradek/broker/protocol/admintest"
 )
 
 // disasters has a drill for each section of docs/recovery.md, by title.
@@ -38,7 +40,7 @@ var disasters = map[string]func(*drill){
 		d.wantRecords(100)
 
 		// The only replica is lost with its node.
-		d.odradek("", "topic", "--create", "--topic", "audit", "--replica-assignment", "3")
+		createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("audit", [][]int32{{3}}))
 		d.stop(3)
 		d.symptom("odradek reassign", d.doctor)
 		d.runBlock()
@@ -108,7 +110,7 @@ var disasters = map[string]func(*drill){
 	},
 
 	"The metadata log is damaged": func(d *drill) {
-		d.odradek("", "topic", "--create", "--topic", "alone", "--replica-assignment", "1")
+		createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("alone", [][]int32{{1}}))
 		d.odradek("kept\n", "produce", "--topic", "alone")
 		d.stop(1)
 		d.shell("printf XXXX | dd of=$(ls 1/__cluster_metadata/log/*.log) bs=1 seek=1500 conv=notrunc")
@@ -144,11 +146,11 @@ var disasters = map[string]func(*drill){
 	},
 
 	"The controllers were restored from a backup": func(d *drill) {
-		d.odradek("", "topic", "--create", "--topic", "later", "--replica-assignment", "1")
+		createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("later", [][]int32{{1}}))
 		d.odradek("deleted\n", "produce", "--topic", "later")
 		d.shell("cp -a 2 backup2 && cp -a 3 backup3")
-		d.odradek("", "topic", "--delete", "--topic", "later")
-		d.odradek("", "topic", "--create", "--topic", "later", "--replica-assignment", "1")
+		deleteTopic(d.t, d.bootstrap(), "later")
+		createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("later", [][]int32{{1}}))
 		d.odradek("kept\n", "produce", "--topic", "later")
 		d.stop(1, 2, 3)
 		// The restore is not declared, or the two would wait for node 1.
@@ -204,7 +206,7 @@ var disasters = map[string]func(*drill){
 	},
 
 	"The data directories changed": func(d *drill) {
-		d.odradek("", "topic", "--create", "--topic", "alone", "--replica-assignment", "1")
+		createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("alone", [][]int32{{1}}))
 		d.odradek("kept\n", "produce", "--topic", "alone")
 		d.stop(1)
 		d.shell("cp 1.properties unchanged && echo metadata.log.dir=$PWD/disk2 >> 1.properties")
@@ -222,8 +224,8 @@ var disasters = map[string]func(*drill){
 // strandRecordsOnNode1 stops node 1 after it has acknowledged the records from 100 to 199 alone. The
 // only other replica is on node 2, so that node 3 can keep the quorum going meanwhile.
 func (d *drill) strandRecordsOnNode1() {
-	d.odradek("", "topic", "--delete", "--topic", "orders")
-	d.createOrders("1:2")
+	deleteTopic(d.t, d.bootstrap(), "orders")
+	d.createOrders(1, 2)
 	d.stop(2)
 	d.produce(100, 200)
 	d.stop(1)

@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/base/ports"
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 // drill plays one section of docs/recovery.md on a cluster of three real processes. The section's
@@ -77,13 +78,13 @@ func newDrill(t *testing.T, section string) *drill {
 	})
 	d.configure(10)
 	d.up(1, 2, 3)
-	d.createOrders("1:2:3")
+	d.createOrders(1, 2, 3)
 	return d
 }
 
-func (d *drill) createOrders(replicas string) {
-	d.odradek("", "topic", "--create", "--topic", "orders", "--replica-assignment", replicas, "--config", "segment.ms=1")
-	d.replicas = strings.ReplaceAll(replicas, ":", ",")
+func (d *drill) createOrders(replicas ...int32) {
+	createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("orders", [][]int32{replicas}, "segment.ms=1"))
+	d.replicas = strings.ReplaceAll(strings.Trim(fmt.Sprint(replicas), "[]"), " ", ",")
 	d.produce(0, 100)
 }
 

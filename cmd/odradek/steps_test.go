@@ -10,7 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/cmd/internal/cli"
 )
 
@@ -46,6 +51,29 @@ func execute(t *testing.T, input string, arguments ...string) result {
 	err := cli.Execute(ctx, command, arguments)
 	code := cli.ReportError(&stderr, err)
 	return result{stdout.String(), stderr.String(), code}
+}
+
+// createTopic creates a topic during the set-up of a cluster with several voters. Unlike `topic
+// create`, it succeeds if the controller changes meanwhile. bootstrap is a comma-separated list.
+func createTopic(t *testing.T, bootstrap string, topic kmsg.CreateTopicsRequestTopic) {
+	t.Helper()
+	administer(t, bootstrap, func(ctx context.Context, client *kgo.Client) error { return admintest.CreateTopic(ctx, client, topic) })
+}
+
+// deleteTopic is the counterpart of createTopic.
+func deleteTopic(t *testing.T, bootstrap, name string) {
+	t.Helper()
+	administer(t, bootstrap, func(ctx context.Context, client *kgo.Client) error { return admintest.DeleteTopic(ctx, client, name) })
+}
+
+func administer(t *testing.T, bootstrap string, change func(context.Context, *kgo.Client) error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
+	defer cancel()
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...))
+	testutil.Must(t, err)
+	defer client.Close()
+	testutil.Must(t, change(ctx, client))
 }
 
 // step is a command line with its expected output: on standard output, or on standard error if it

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
+
+	"odradek/broker/protocol/admintest"
 )
 
 const (
@@ -28,6 +30,7 @@ const (
 type fixture struct {
 	dir            string
 	nodes          []*node // none on Kafka
+	client         *kgo.Client
 	admin          *kadm.Client
 	topics, copies []*topic
 }
@@ -52,9 +55,10 @@ func (f *fixture) build(ctx context.Context) (err error) {
 	if err := inParallel(f.nodes, func(n *node) error { return n.start(ctx) }); err != nil {
 		return err
 	}
-	if f.admin, err = kadm.NewOptClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.MetadataMinAge(100*time.Millisecond)); err != nil {
+	if f.client, err = kgo.NewClient(kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.MetadataMinAge(100*time.Millisecond)); err != nil {
 		return err
 	}
+	f.admin = kadm.NewClient(f.client)
 	defer f.admin.Close()
 	for _, t := range f.topics {
 		t.bootstrap = bootstrap
@@ -87,13 +91,12 @@ func inParallel[T any](items []T, do func(T) error) error {
 }
 
 func (f *fixture) create(ctx context.Context, t *topic) error {
-	settings := map[string]*string{"segment.ms": new(fmt.Sprint(segmentTime.Milliseconds())), "internal.segment.bytes": new("2048"), "min.insync.replicas": new("1")}
+	settings := []string{fmt.Sprint("segment.ms=", segmentTime.Milliseconds()), "internal.segment.bytes=2048", "min.insync.replicas=1"}
 	if t.compacted {
-		settings["cleanup.policy"], settings["min.cleanable.dirty.ratio"], settings["delete.retention.ms"] = new("compact"), new("0"), new("0")
+		settings = append(settings, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0")
 	}
 	return eventually(ctx, func() error { // until both nodes are registered
-		_, err := f.admin.CreateTopic(ctx, 1, 2, settings, t.name)
-		return err
+		return admintest.CreateTopic(ctx, f.client, admintest.Topic(t.name, 1, 2, settings...))
 	})
 }
 

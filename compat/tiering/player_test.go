@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 // patience bounds each wait. Kafka needs long to start its topic of remote log metadata on a busy
@@ -136,22 +137,15 @@ var tiered = []string{"remote.storage.enable=true", "local.retention.bytes=1"}
 // create creates the topic with one partition, and segments that hold two batches.
 func (p *player) create(replicas []int32, settings ...string) {
 	p.t.Helper()
-	p.retry("create the topic", func() error {
-		return p.tryCreate(replicas, false, append([]string{"segment.bytes=1048576"}, settings...))
-	})
+	topic := admintest.AssignedTopic(p.topic, [][]int32{replicas}, append([]string{"segment.bytes=1048576"}, settings...)...)
+	p.retry("create the topic", func() error { return admintest.CreateTopic(p.ctx, p.client, topic) })
 	clear(p.produced)
 	p.note("create on %v with %v", replicas, settings)
 }
 
-func (p *player) tryCreate(replicas []int32, validateOnly bool, settings []string) error {
-	topic := kmsg.CreateTopicsRequestTopic{Topic: p.topic, NumPartitions: -1, ReplicationFactor: -1}
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
-	for _, setting := range settings {
-		key, value, _ := strings.Cut(setting, "=")
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
-	}
+func (p *player) tryValidate(settings []string) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics, req.ValidateOnly = append(req.Topics, topic), validateOnly
+	req.Topics, req.ValidateOnly = append(req.Topics, admintest.AssignedTopic(p.topic, [][]int32{{1}}, settings...)), true
 	resp, err := req.RequestWith(p.ctx, p.client)
 	if err != nil {
 		return err
@@ -161,7 +155,7 @@ func (p *player) tryCreate(replicas []int32, validateOnly bool, settings []strin
 
 // validate notes whether a topic could be created with the given settings.
 func (p *player) validate(settings ...string) {
-	p.note("validate %v: %s", settings, outcome(p.tryCreate([]int32{1}, true, settings)))
+	p.note("validate %v: %s", settings, outcome(p.tryValidate(settings)))
 }
 
 // alter changes the topic's settings and notes the result. A key without a value is deleted. An

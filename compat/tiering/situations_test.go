@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 )
 
 type situation struct {
@@ -217,7 +218,7 @@ func disable(p *player) {
 // A new topic of the same name has none of the tiered records.
 func deleteTopic(p *player) {
 	startTiered(p, both)
-	_, err := p.admin.DeleteTopic(p.ctx, p.topic)
+	err := admintest.DeleteTopic(p.ctx, p.client, p.topic)
 	p.note("delete the topic: %s", outcome(err))
 	p.create(both, tiered...)
 	p.await(latest, 0)

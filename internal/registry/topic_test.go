@@ -10,16 +10,17 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 func TestTopicGetsAllReplicas(t *testing.T) {
-	for name, prepare := range map[string]func(context.Context, *testing.T, *brokertest.Cluster, *kadm.Client) error{
-		"created while a node is down": func(ctx context.Context, t *testing.T, c *brokertest.Cluster, admin *kadm.Client) error {
+	for name, prepare := range map[string]func(context.Context, *testing.T, *brokertest.Cluster, *kgo.Client) error{
+		"created while a node is down": func(ctx context.Context, t *testing.T, c *brokertest.Cluster, client *kgo.Client) error {
 			if err := c.Node(3).Shutdown(); err != nil {
 				return err
 			}
 			testutil.Eventually(t, "node 3 to leave the cluster", func() bool {
-				brokers, err := admin.ListBrokers(ctx)
+				brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 				return err == nil && len(brokers) == 2
 			})
 			if _, err := register(ctx, open(t, c), "s", enum(1)); err != nil {
@@ -27,8 +28,8 @@ func TestTopicGetsAllReplicas(t *testing.T) {
 			}
 			return c.Node(3).Start()
 		},
-		"created earlier with one replica": func(ctx context.Context, t *testing.T, c *brokertest.Cluster, admin *kadm.Client) error {
-			if _, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": new("compact")}, Topic); err != nil {
+		"created earlier with one replica": func(ctx context.Context, t *testing.T, c *brokertest.Cluster, client *kgo.Client) error {
+			if err := admintest.CreateTopic(ctx, client, admintest.Topic(Topic, 1, 1, "cleanup.policy=compact")); err != nil {
 				return err
 			}
 			_, err := register(ctx, open(t, c), "s", enum(1))
@@ -45,7 +46,7 @@ func TestTopicGetsAllReplicas(t *testing.T) {
 			}
 			defer client.Close()
 			admin := kadm.NewClient(client)
-			if err := prepare(ctx, t, c, admin); err != nil {
+			if err := prepare(ctx, t, c, client); err != nil {
 				t.Fatal(err)
 			}
 			testutil.EventuallyWithin(t, testTimeout, "three replicas in the ISR", func() bool {

@@ -20,6 +20,7 @@ import (
 	_ "odradek/broker/base/invariant/strict"
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/protocol/fetchrpc"
 	"odradek/broker/replica"
 	"odradek/broker/tier/store"
@@ -127,20 +128,8 @@ var offloading = []string{"remote.storage.enable=true", "local.retention.bytes=1
 // create creates tieredTopic with one partition. Each of its segments holds one record.
 func (c *tieredCluster) create(replicas []int32, configs ...string) {
 	c.t.Helper()
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = tieredTopic, -1, -1
-	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}
-	for _, each := range append([]string{"internal.segment.bytes=1024", "retention.ms=-1", "file.delete.delay.ms=0"}, configs...) {
-		key, value, _ := strings.Cut(each, "=")
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
-	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = append(req.Topics, topic)
-	resp, err := req.RequestWith(c.ctx(), c.client)
-	c.must(err)
-	if created := resp.Topics[0]; created.ErrorCode != 0 {
-		c.t.Fatalf("creating the topic: %v: %s", kerr.ErrorForCode(created.ErrorCode), *created.ErrorMessage)
-	}
+	configs = append([]string{"internal.segment.bytes=1024", "retention.ms=-1", "file.delete.delay.ms=0"}, configs...)
+	c.must(admintest.CreateTopic(c.ctx(), c.client, admintest.AssignedTopic(tieredTopic, [][]int32{replicas}, configs...)))
 }
 
 // configure sets topic configs, each given as key=value.

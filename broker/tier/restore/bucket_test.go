@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/tier/backup"
 	"odradek/broker/tier/restore"
 	"odradek/broker/tier/store"
@@ -49,7 +50,7 @@ func writeSample(t *testing.T, s store.Store) {
 
 	c.Produce(nil, "orders", 0, "c")
 	deleteRecords(t, c, "orders", 1)
-	_, err := c.Admin.DeleteTopic(ctx, "gone")
+	err := admintest.DeleteTopic(ctx, c.Client, "gone")
 	must(t, err)
 	must(t, c.Begin("committed", "payments", 0, "paid").EndTransaction(ctx, kgo.TryCommit)) // offsets 0 and 1
 	synctest.Wait()

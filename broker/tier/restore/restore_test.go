@@ -18,6 +18,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/broker/record"
 	"odradek/broker/tier/backup"
 	"odradek/broker/tier/format"
@@ -111,8 +112,7 @@ func deleteRecords(t *testing.T, c *tiertest.Cluster, topic string, before int64
 
 func deleteTopic(t *testing.T, c *tiertest.Cluster, topic string) {
 	t.Helper()
-	_, err := c.Admin.DeleteTopic(t.Context(), topic)
-	must(t, err)
+	must(t, admintest.DeleteTopic(t.Context(), c.Client, topic))
 }
 
 // startSource returns a cluster whose topic "orders" has the records a, b and c in a segment each, and

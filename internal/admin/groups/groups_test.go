@@ -16,6 +16,7 @@ import (
 	"odradek/broker/base/passing"
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 // TestResetOffsets resets a group to an offset outside the log and to a timestamp, and reads its
@@ -146,8 +147,7 @@ func TestAnOfflinePartitionHidesOnlyItsOwnLag(t *testing.T) {
 		testutil.Must(t, err)
 		defer client.Close()
 		admin := kadm.NewClient(client)
-		_, err = admin.CreateTopic(ctx, 3, 1, nil, "t")
-		testutil.Must(t, err)
+		testutil.Must(t, admintest.CreateTopic(ctx, client, admintest.Topic("t", 3, 1)))
 		time.Sleep(time.Second)
 		testutil.Must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
 		var offsets kadm.Offsets

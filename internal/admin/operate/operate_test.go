@@ -17,6 +17,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/internal/admin/operate"
 )
 
@@ -208,7 +209,7 @@ func TestImpossibleOperationChangesNothing(t *testing.T) {
 func TestDrainMovesTheOthersAndFailsForAStuckTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, _, o := startFourNodes(t)
-		if _, err := kadm.NewClient(o.Client).CreateTopic(ctx, 1, 4, nil, "everywhere"); err != nil {
+		if err := admintest.CreateTopic(ctx, o.Client, admintest.Topic("everywhere", 1, 4)); err != nil {
 			t.Fatal(err)
 		}
 		moved, err := o.Drain(ctx, 4)
@@ -295,8 +296,7 @@ func TestDrainContinuesPastRejectedTopic(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, c, o := startFourNodes(t)
-				_, err := kadm.NewClient(o.Client).CreateTopic(ctx, 4, 3, nil, "bad")
-				testutil.Must(t, err)
+				testutil.Must(t, admintest.CreateTopic(ctx, o.Client, admintest.Topic("bad", 4, 3)))
 				c.Inject(fault)
 				o.Throttle = 100 << 20
 				if _, err := o.Drain(ctx, 4); err == nil || !strings.Contains(err.Error(), "bad-") {

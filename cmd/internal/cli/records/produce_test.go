@@ -5,11 +5,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 	"odradek/internal/admin/recordtext"
 )
 
@@ -20,8 +20,7 @@ func TestPartitionerAvoidsPartitionsWithoutLeader(t *testing.T) {
 			kgo.RecordPartitioner(explicitPartitioner{kgo.StickyKeyPartitioner(nil)}))
 		testutil.Must(t, err)
 		defer client.Close()
-		_, err = kadm.NewClient(client).CreateTopic(t.Context(), 3, 1, nil, "t")
-		testutil.Must(t, err)
+		testutil.Must(t, admintest.CreateTopic(t.Context(), client, admintest.Topic("t", 3, 1)))
 		time.Sleep(time.Second) // until every node has the topic
 		c.Leader("t", 0).Kill()
 		time.Sleep(time.Minute) // until the node is fenced
