@@ -1,11 +1,11 @@
-// Package regressions lists the bugs that simulations have found (list.go), and what keeps each from
-// returning.
+// Package regressions holds plans that reproduce bugs that simulations have found. list.go describes
+// each of these bugs.
 //
 // Any change of the broker alters a simulation's timing, so the plan that found a bug soon passes
 // even with that bug. A bug is therefore covered in one of two ways:
 //
-//   - Its row names a unit test that fails without the fix. Prefer this, and always use it for a
-//     false alarm of a check.
+//   - A unit test fails without the fix. Prefer this, and always use it for a false alarm of a
+//     check. Such a bug has no entry in this package.
 //   - The directory bugs/NAME has a pair: plan.json, a small plan that forces the bug, and
 //     bug.mutant, which restores the bug (see package mutants for the format).
 //
@@ -22,7 +22,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"odradek/chaos"
 )
@@ -37,14 +36,7 @@ type Bug struct {
 	Seen, Cause string
 	// Fixed is the subject of the commit that fixed it.
 	Fixed string
-
-	// test replaces the plan. It is a package's directory and a test, as in
-	// "broker/replica.TestStopOnFullDisk", optionally followed by a slash and a subtest.
-	test string
 }
-
-// Bugs lists the bugs that have a plan, in the order in which they were found.
-var Bugs = slices.DeleteFunc(slices.Clone(found), func(b Bug) bool { return b.test != "" })
 
 // Plan reads the plan that shows the bug.
 func (b Bug) Plan() (chaos.Plan, error) {

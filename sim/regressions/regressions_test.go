@@ -1,8 +1,6 @@
 package regressions
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -10,9 +8,9 @@ import (
 	"odradek/broker/base/testutil"
 )
 
-func TestEveryBugHasAPlanOrATest(t *testing.T) {
+func TestEveryBugHasAPlan(t *testing.T) {
 	rows := map[string]bool{}
-	for _, bug := range found {
+	for _, bug := range Bugs {
 		if rows[bug.Name] {
 			t.Errorf("%s has two rows", bug.Name)
 		}
@@ -20,26 +18,9 @@ func TestEveryBugHasAPlanOrATest(t *testing.T) {
 		if bug.Seen == "" || bug.Cause == "" || !strings.Contains(bug.Fixed, ": ") {
 			t.Errorf("%s lacks its symptom, cause or fixing commit: %+v", bug.Name, bug)
 		}
-		if bug.test == "" {
-			_, err := bug.Plan()
-			testutil.Must(t, err)
-		} else if !testExists(t, bug.test) {
-			t.Errorf("%s names the test %s, which does not exist", bug.Name, bug.test)
-		}
-	}
-}
-
-// testExists reports whether the source has a test's function. It ignores subtests.
-func testExists(t *testing.T, test string) bool {
-	dir, name, _ := strings.Cut(test, ".")
-	name, _, _ = strings.Cut(name, "/")
-	sources, err := filepath.Glob(filepath.Join("..", "..", dir, "*_test.go"))
-	testutil.Must(t, err)
-	return slices.ContainsFunc(sources, func(source string) bool {
-		text, err := os.ReadFile(source)
+		_, err := bug.Plan()
 		testutil.Must(t, err)
-		return strings.Contains(string(text), "\nfunc "+name+"(")
-	})
+	}
 }
 
 func TestEveryPlanIsListed(t *testing.T) {
@@ -50,7 +31,7 @@ func TestEveryPlanIsListed(t *testing.T) {
 			name := strings.TrimSuffix(entry.Name(), ".json")
 			i := slices.IndexFunc(Bugs, func(b Bug) bool { return b.Name == name })
 			if i < 0 {
-				t.Errorf("%s/%s has no row in list.go, or a test has replaced it", dir, entry.Name())
+				t.Errorf("%s/%s has no row in list.go", dir, entry.Name())
 			} else if _, ok := Bugs[i].Mutant(); ok != wantMutant {
 				t.Errorf("bugs/%s must have both plan.json and bug.mutant", name)
 			}
