@@ -1,9 +1,6 @@
 package env
 
-import (
-	"context"
-	"errors"
-)
+import "context"
 
 // CertificateUser is the user that a peer's verified TLS certificate identifies.
 type CertificateUser struct {
@@ -17,34 +14,20 @@ type CertificateUser struct {
 	LegacyName string
 }
 
-// CertificateIdentifier is like Identifier, but can distinguish a certificate with an empty user
-// name from the absence of a certificate. A connection that wraps another one implements it by
-// calling [IdentifyCertificate] on the inner connection.
+// CertificateIdentifier is a connection that starts with a handshake in which the peer may
+// authenticate. Reads and writes block until the handshake is complete. A connection that wraps
+// another one implements it by calling [IdentifyCertificate] on the inner connection.
 type CertificateIdentifier interface {
 	// IdentifyCertificate completes the handshake. It returns nil if the peer has no certificate.
 	IdentifyCertificate(ctx context.Context) (*CertificateUser, error)
 }
 
-// ErrEmptyName is returned by [Identifier.Identify] for a verified certificate whose user name is
-// empty. Returning "" instead would make the caller treat the peer as anonymous.
-var ErrEmptyName = errors.New("the certificate's user name is empty")
-
 // IdentifyCertificate completes the handshake of conn, if it has one, and returns the user of the
 // peer's verified certificate. Every listener must identify its peers with this function. Only a
 // nil user is anonymous; an error means that the connection cannot be used.
 func IdentifyCertificate(ctx context.Context, conn any) (*CertificateUser, error) {
-	switch conn := conn.(type) {
-	case CertificateIdentifier:
+	if conn, ok := conn.(CertificateIdentifier); ok {
 		return conn.IdentifyCertificate(ctx)
-	case Identifier:
-		name, err := conn.Identify(ctx)
-		if errors.Is(err, ErrEmptyName) {
-			return &CertificateUser{}, nil
-		}
-		if err != nil || name == "" {
-			return nil, err
-		}
-		return &CertificateUser{Name: name}, nil
 	}
 	return nil, nil
 }

@@ -69,16 +69,6 @@ func TryWriterOf(n Net, conn net.Conn) func(p []byte) (n int, err error) {
 	return nil
 }
 
-// Identifier is a connection that starts with a handshake in which the peer may authenticate. Reads
-// and writes block until the handshake is complete.
-type Identifier interface {
-	// Identify completes the handshake and returns the peer's authenticated name, or "" if the peer
-	// is anonymous. After an error, the connection is unusable. A verified certificate with an
-	// empty name is reported as [ErrEmptyName]. Servers call [IdentifyCertificate] instead, which
-	// admits such a peer as "User:".
-	Identify(ctx context.Context) (name string, err error)
-}
-
 // GaveUp reports whether a handshake failed only because the peer disconnected or went silent, as
 // health checks and port probes do.
 func GaveUp(err error) bool {
@@ -186,66 +176,6 @@ func AbsolutePath(d Disk, name string) string {
 		return r.AbsolutePath(name)
 	}
 	return name
-}
-
-// FileIdentifier is an optional interface of a Disk that can distinguish a file from a copy of it.
-// The broker uses neither this interface, FileOriginator nor RuntimeStore; they remain for other programs.
-type FileIdentifier interface {
-	// FileID returns an ID that stays the same as long as the file is not modified. A copy of the
-	// file has a different ID. An empty string means unknown.
-	FileID(name string) string
-}
-
-// FileID returns d's FileID of a file, or an empty string if d can't tell.
-func FileID(d Disk, name string) string {
-	if f, ok := d.(FileIdentifier); ok {
-		return f.FileID(name)
-	}
-	return ""
-}
-
-// FileOriginator is an optional interface of a Disk that can distinguish a file from a copy of it even
-// after its owner or permissions have changed.
-type FileOriginator interface {
-	// FileOrigin returns an ID that stays the same as long as the file exists. An empty string means
-	// unknown.
-	FileOrigin(name string) string
-}
-
-// FileOrigin returns d's FileOrigin of a file, or an empty string if d can't tell.
-func FileOrigin(d Disk, name string) string {
-	if f, ok := d.(FileOriginator); ok {
-		return f.FileOrigin(name)
-	}
-	return ""
-}
-
-// RuntimeStore is an optional interface of a Disk whose machine can keep values in memory. A value
-// outlives its process, and is not changed by restoring a directory from a backup. It is lost in a
-// reboot, and may be lost earlier. Keys consist of letters, digits, hyphens and underscores, and are
-// shared by all users of the machine. Values have at most 64 bytes.
-type RuntimeStore interface {
-	// RuntimeValue returns the value of a key, or an empty string if it has none.
-	RuntimeValue(key string) string
-	// SetRuntimeValue replaces the value of a key, or deletes it if value is empty. After an error
-	// or a deletion, the key has no value, or the last one that another user has set.
-	SetRuntimeValue(key, value string) error
-}
-
-// RuntimeValue returns d's RuntimeValue of a key, or an empty string if d is no RuntimeStore.
-func RuntimeValue(d Disk, key string) string {
-	if r, ok := d.(RuntimeStore); ok {
-		return r.RuntimeValue(key)
-	}
-	return ""
-}
-
-// SetRuntimeValue calls d's SetRuntimeValue, or returns errors.ErrUnsupported if d is no RuntimeStore.
-func SetRuntimeValue(d Disk, key, value string) error {
-	if r, ok := d.(RuntimeStore); ok {
-		return r.SetRuntimeValue(key, value)
-	}
-	return errors.ErrUnsupported
 }
 
 // Spacer is an optional interface of a Disk. Space returns the size of a directory's file system,

@@ -25,7 +25,7 @@ type gather struct {
 }
 
 func newGather(conn net.Conn, progressed func()) gather {
-	_, encrypted := conn.(env.Identifier)
+	_, encrypted := conn.(env.CertificateIdentifier)
 	return gather{conn: conn, vectored: vectored(conn), encrypted: encrypted, progressed: progressed}
 }
 

@@ -27,7 +27,7 @@ type loginState struct {
 // memory budget. It therefore cannot take memory that requests from authenticated clients and nodes
 // are waiting for. Package logins limits its memory instead.
 func (c *conn) startLogin() {
-	if _, encrypted := c.net.(env.Identifier); !encrypted && c.auth == nil {
+	if _, encrypted := c.net.(env.CertificateIdentifier); !encrypted && c.auth == nil {
 		return
 	}
 	c.login.pending = c.server.logins.Add(c.net.RemoteAddr(), c.abortLogin)

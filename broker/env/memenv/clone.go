@@ -1,7 +1,5 @@
 package memenv
 
-import "maps"
-
 // AfterKill returns the disk that Kill would return, but lets this process continue on a separate
 // copy of the machine. It is for tests that cannot stop a process atomically: whatever the process
 // does afterwards is invisible on the returned disk.
@@ -15,7 +13,7 @@ func (d *Disk) AfterKill() *Disk {
 // holds the lock, at least for reading.
 func (m *machine) clone() *machine {
 	nodes := map[*node]*node{}
-	next := &machine{boot: m.boot, runtime: maps.Clone(m.runtime), capacity: m.capacity, root: m.root.clone(nodes)}
+	next := &machine{boot: m.boot, capacity: m.capacity, root: m.root.clone(nodes)}
 	next.journal = make([]change, len(m.journal))
 	for i, c := range m.journal {
 		for _, e := range c {

@@ -36,8 +36,7 @@ type machine struct {
 	root     *node
 	journal  []change // unsynced directory changes, oldest first
 	boot     int
-	mount    int               // number of remounts since boot
-	runtime  map[string]string // see env.RuntimeStore
+	mount    int // number of remounts since boot
 	off      bool
 	used     int64 // bytes in blocks
 	capacity int64 // bytes; 0 for no limit
@@ -338,30 +337,6 @@ func (d *Disk) BootID() string { return fmt.Sprintf("boot-%d", d.machine.boot) }
 
 // MountID implements env.Mounter.
 func (d *Disk) MountID(string) string { return fmt.Sprintf("mount-%d", d.machine.mount) }
-
-// RuntimeValue implements env.RuntimeStore.
-func (d *Disk) RuntimeValue(key string) string {
-	d.machine.mu.RLock()
-	defer d.machine.mu.RUnlock()
-	return d.machine.runtime[key]
-}
-
-// SetRuntimeValue implements env.RuntimeStore.
-func (d *Disk) SetRuntimeValue(key, value string) error {
-	d.machine.mu.Lock()
-	defer d.machine.mu.Unlock()
-	switch {
-	case d.isDead():
-		return ErrDead
-	case value == "":
-		delete(d.machine.runtime, key)
-	case d.machine.runtime == nil:
-		d.machine.runtime = map[string]string{key: value}
-	default:
-		d.machine.runtime[key] = value
-	}
-	return nil
-}
 
 // Lock implements env.Disk.
 func (d *Disk) Lock(name string) (io.Closer, error) {

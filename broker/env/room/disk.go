@@ -85,20 +85,6 @@ func (d *Disk) MountID(dir string) string { return env.MountID(d.Disk, dir) }
 // AbsolutePath implements env.PathResolver.
 func (d *Disk) AbsolutePath(name string) string { return env.AbsolutePath(d.Disk, name) }
 
-// FileID implements env.FileIdentifier.
-func (d *Disk) FileID(name string) string { return env.FileID(d.Disk, name) }
-
-// FileOrigin implements env.FileOriginator.
-func (d *Disk) FileOrigin(name string) string { return env.FileOrigin(d.Disk, name) }
-
-// RuntimeValue implements env.RuntimeStore.
-func (d *Disk) RuntimeValue(key string) string { return env.RuntimeValue(d.Disk, key) }
-
-// SetRuntimeValue implements env.RuntimeStore.
-func (d *Disk) SetRuntimeValue(key, value string) error {
-	return env.SetRuntimeValue(d.Disk, key, value)
-}
-
 // Full implements env.RecordDisk.
 func (d *Disk) Full(name string) bool { return d.reserveFor(name).Full() }
 

@@ -126,20 +126,6 @@ func (d *Disk) Restrict(dir string, owned func(name string) bool) error {
 // AbsolutePath implements env.PathResolver.
 func (d *Disk) AbsolutePath(name string) string { return env.AbsolutePath(d.inner, name) }
 
-// FileID implements env.FileIdentifier.
-func (d *Disk) FileID(name string) string { return env.FileID(d.inner, name) }
-
-// FileOrigin implements env.FileOriginator.
-func (d *Disk) FileOrigin(name string) string { return env.FileOrigin(d.inner, name) }
-
-// RuntimeValue implements env.RuntimeStore.
-func (d *Disk) RuntimeValue(key string) string { return env.RuntimeValue(d.inner, key) }
-
-// SetRuntimeValue implements env.RuntimeStore.
-func (d *Disk) SetRuntimeValue(key, value string) error {
-	return env.SetRuntimeValue(d.inner, key, value)
-}
-
 // BootID implements env.Disk.
 func (d *Disk) BootID() string { return d.inner.BootID() }
 

@@ -11,18 +11,6 @@ import (
 // also bounds the set that is kept to log each name only once.
 const legacyNamesLoggedMax = 1000
 
-// Identify implements env.Identifier.
-func (c *conn) Identify(ctx context.Context) (string, error) {
-	user, err := c.IdentifyCertificate(ctx)
-	switch {
-	case user == nil:
-		return "", err
-	case user.Name == "":
-		return "", env.ErrEmptyName
-	}
-	return user.Name, nil
-}
-
 // IdentifyCertificate implements env.CertificateIdentifier.
 func (c *conn) IdentifyCertificate(ctx context.Context) (*env.CertificateUser, error) {
 	if err := c.limitedHandshake(ctx); err != nil {

@@ -3,7 +3,6 @@ package tlsnet
 import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -77,9 +76,6 @@ func TestCertificateUsers(t *testing.T) {
 			}
 			if want := (env.CertificateUser{Name: test.user, LegacyName: test.legacy}); err != nil || user == nil || *user != want {
 				t.Fatalf("got user %+v and error %v, want %+v", user, err, want)
-			}
-			if _, err := accepted.(env.Identifier).Identify(t.Context()); errors.Is(err, env.ErrEmptyName) != (test.user == "") {
-				t.Errorf("Identify returned error %v for user %q, want ErrEmptyName only for an empty name", err, test.user)
 			}
 			network.mu.Lock() // The listener's goroutine logs under it.
 			defer network.mu.Unlock()

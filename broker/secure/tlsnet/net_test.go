@@ -54,7 +54,7 @@ func (e eager) Listen(address string) (net.Listener, error) {
 			if err != nil {
 				return
 			}
-			go conn.(env.Identifier).Identify(context.Background())
+			go env.IdentifyCertificate(context.Background(), conn)
 			l.accepted <- conn
 		}
 	}()
@@ -121,7 +121,10 @@ func connect(t *testing.T, server, client *Net, host string) (name string, err e
 		conn, err := l.Accept()
 		if err == nil {
 			defer conn.Close()
-			name, err = conn.(env.Identifier).Identify(t.Context())
+			var user *env.CertificateUser
+			if user, err = env.IdentifyCertificate(t.Context(), conn); user != nil {
+				name = user.Name
+			}
 		}
 		if err == nil {
 			_, err = conn.Write([]byte("x"))
