@@ -237,29 +237,6 @@ func TestProducerRecoversFromEachFault(t *testing.T) {
 	}
 }
 
-func TestDeprecatedFaultFieldsStillApply(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
-		c := start(t, brokertest.Topic("t", 1))
-		client := newClient(t, c)
-
-		// The producer sends its batch again only if the first response is lost.
-		c.Inject(brokertest.Fault{Key: kmsg.Produce, LoseAnswer: true, Times: 1})
-		retries := c.Inject(brokertest.Fault{Key: kmsg.Produce})
-		produce(t, client, "a")
-		if retries.Hits() != 1 {
-			t.Errorf("the producer retried %d times after LoseAnswer, want 1", retries.Hits())
-		}
-		retries.Remove()
-
-		c.Inject(brokertest.Fault{Key: kmsg.Produce, Answer: func(req kmsg.Request) kmsg.Response {
-			return brokertest.ErrorAnswer(req, kerr.MessageTooLarge)
-		}})
-		if err := client.ProduceSync(t.Context(), kgo.StringRecord("b")).FirstErr(); !errors.Is(err, kerr.MessageTooLarge) {
-			t.Errorf("producing returned %v, want MESSAGE_TOO_LARGE from Answer", err)
-		}
-	})
-}
-
 func TestNonRetriableErrorReachesProducer(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := start(t, brokertest.Topic("t", 1))

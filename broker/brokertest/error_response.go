@@ -13,8 +13,3 @@ import (
 func ErrorResponse(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	return errorresponse.To(req, err)
 }
-
-// ErrorAnswer is the former name of [ErrorResponse].
-//
-// Deprecated: Use [ErrorResponse].
-func ErrorAnswer(req kmsg.Request, err *kerr.Error) kmsg.Response { return ErrorResponse(req, err) }

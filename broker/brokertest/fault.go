@@ -41,15 +41,6 @@ type Fault struct {
 	// DropResponse handles the request, but closes the connection instead of sending its response
 	// or any earlier pending response.
 	DropResponse bool
-
-	// Answer is the former name of Respond, and applies if Respond is nil.
-	//
-	// Deprecated: Use Respond.
-	Answer func(kmsg.Request) kmsg.Response
-	// LoseAnswer is the former name of DropResponse.
-	//
-	// Deprecated: Use DropResponse.
-	LoseAnswer bool
 }
 
 // Injected is an active fault.
@@ -76,10 +67,6 @@ func (i *Injected) Remove() {
 // Inject adds a fault. If several faults match a request, the oldest one applies. Fetch requests of
 // followers are never affected; isolate a node to disturb replication.
 func (c *Cluster) Inject(f Fault) *Injected {
-	if f.Respond == nil {
-		f.Respond = f.Answer
-	}
-	f.DropResponse = f.DropResponse || f.LoseAnswer
 	c.faults.mu.Lock()
 	defer c.faults.mu.Unlock()
 	i := &Injected{fault: f, faults: &c.faults}
