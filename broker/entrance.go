@@ -60,18 +60,11 @@ func (b *Broker) Entrance(c Credentials) (Entrance, error) {
 // certificate.
 func isEntrance(l config.Listener) bool { return l.SASL != nil || !asksForCertificate(l) }
 
-// HostRuleBypassed checks whether a user would evade a host-based ACL if the user's requests came
-// from the address via instead of the address client. It returns an ACL that denies client but not
-// via, or that allows via but not client. It returns nil if there is no such ACL. If client is
-// unknown, every deny rule matches it.
+// HostRuleBypassedBy returns a host-based ACL that a client would evade if its requests came from the
+// address via, or nil; see [acl.Authorizer.HostRuleBypassedBy].
 //
 // An in-process Kafka client that acts for a user must check this, because brokers see the node's
 // address instead of the user's.
-func (b *Broker) HostRuleBypassed(user acl.Principal, client, via netip.Addr) *metadata.ACL {
-	return b.HostRuleBypassedBy(acl.Action{Principal: user, Host: client}, via)
-}
-
-// HostRuleBypassedBy is like [Broker.HostRuleBypassed] for the client of an action, including its groups.
 func (b *Broker) HostRuleBypassedBy(client acl.Action, via netip.Addr) *metadata.ACL {
 	if b.acls == nil {
 		return nil

@@ -119,7 +119,7 @@ func TestHostRuleBypassedDetectsEvadedACLs(t *testing.T) {
 			{"ANONYMOUS", "10.0.0.3", false},
 		} {
 			client, _ := netip.ParseAddr(test.client)
-			rule := c.brokers[1].HostRuleBypassed(acl.Principal{Type: "User", Name: test.user}, client, netip.MustParseAddr(node))
+			rule := c.brokers[1].HostRuleBypassedBy(acl.Action{Principal: acl.Principal{Type: "User", Name: test.user}, Host: client}, netip.MustParseAddr(node))
 			if (rule != nil) != test.want {
 				t.Errorf("%s from %s: bypassed rule %v, want one: %t", test.user, test.client, rule, test.want)
 			}

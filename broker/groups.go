@@ -6,6 +6,7 @@ import (
 	"uuid"
 
 	"odradek/broker/api"
+	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/loggers"
@@ -71,14 +72,14 @@ func groupReporter(logger *slog.Logger) func(id, message string, args ...any) {
 
 // consumerTimes returns the timeouts of a consumer group (KIP-848), with the broker's values as
 // defaults.
-func (b *Broker) consumerTimes(id string) group.ConsumerTimes {
+func (b *Broker) consumerTimes(id string) config.ConsumerTimes {
 	img := b.controller.Current()
 	return b.layers(img).ConsumerTimes(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }
 
 // streamsTimes returns the timeouts of a streams group (KIP-1071), with the broker's values as
 // defaults.
-func (b *Broker) streamsTimes(id string) group.StreamsTimes {
+func (b *Broker) streamsTimes(id string) config.StreamsGroup {
 	img := b.controller.Current()
 	return b.layers(img).StreamsGroup(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }

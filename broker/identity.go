@@ -70,12 +70,6 @@ func (b *Broker) Identify(c Credentials) (Identity, error) {
 	return Identity{acl.Principal{Type: server.Anonymous.Type, Name: admitted.identity.User}, admitted.legacyName, admitted.identity.Groups}, nil
 }
 
-// Authenticate is like [Broker.Identify], but returns only the principal.
-func (b *Broker) Authenticate(c Credentials) (acl.Principal, error) {
-	identity, err := b.Identify(c)
-	return identity.Principal, err
-}
-
 // clientListeners yields the security state and the current settings of each client listener.
 func (b *Broker) clientListeners(yield func(*listenerSecurity, config.Listener) bool) {
 	for _, g := range b.security {

@@ -40,9 +40,9 @@ func testOtherProtocols(t *testing.T) {
 	is := func(shown Credentials, want string) {
 		t.Helper()
 		shown.Host = away
-		who, err := b.Authenticate(shown)
-		if who.Name != want || (want == "") != errors.Is(err, ErrUnauthenticated) {
-			t.Errorf("user %q was identified as %q, error %v", shown.User, who.Name, err)
+		who, err := b.Identify(shown)
+		if who.Principal.Name != want || (want == "") != errors.Is(err, ErrUnauthenticated) {
+			t.Errorf("user %q was identified as %q, error %v", shown.User, who.Principal.Name, err)
 		}
 	}
 	for range 2 { // the second attempt uses the cache
@@ -80,8 +80,8 @@ func testOtherProtocols(t *testing.T) {
 func TestOpenListenerMakesOtherProtocolsAnonymous(t *testing.T) {
 	b := startCluster(t, 1).brokers[1]
 	for _, shown := range []Credentials{{}, {User: "ann", Password: "sesame"}} {
-		if who, err := b.Authenticate(shown); err != nil || who.Name != "ANONYMOUS" {
-			t.Errorf("Authenticate = %v, %v; want ANONYMOUS", who, err)
+		if who, err := b.Identify(shown); err != nil || who.Principal.Name != "ANONYMOUS" {
+			t.Errorf("Identify = %v, %v; want ANONYMOUS", who, err)
 		}
 	}
 	if m := b.Membership(); m.Address != "node1:9092" || m.Login != nil || m.Net == nil {

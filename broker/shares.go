@@ -7,7 +7,6 @@ import (
 	"odradek/broker/api"
 	"odradek/broker/config"
 	"odradek/broker/coord"
-	"odradek/broker/group"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/kept"
 	"odradek/broker/protocol/link"
@@ -57,13 +56,13 @@ func (b *Broker) shareGroup(id string) config.ShareGroup {
 	return b.layers(img).ShareGroup(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }
 
-func (b *Broker) shareLimits(id string) share.Limits {
+func (b *Broker) shareLimits(id string) config.ShareLimits {
 	limits := b.shareGroup(id).ShareLimits
 	limits.DeadLetters = limits.DeadLetters && b.controller.Current().FeatureLevel(metadata.ShareVersion) >= metadata.DeadLetterLevel
 	return limits
 }
 
-func (b *Broker) shareTimes(id string) group.ConsumerTimes { return b.shareGroup(id).ConsumerTimes }
+func (b *Broker) shareTimes(id string) config.ConsumerTimes { return b.shareGroup(id).ConsumerTimes }
 
 // Close stops all components.
 func (s *shares) Close() {

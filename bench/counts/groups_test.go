@@ -1,6 +1,7 @@
 package counts
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -34,14 +35,14 @@ func newCoordinator(f *fixture, topics int) *coordinator {
 		names = append(names, fmt.Sprint("topic-", i))
 	}
 	c.image = withTopics(f, c.image, names...)
-	times := group.ConsumerTimes{SessionTimeout: time.Minute, HeartbeatInterval: time.Second, AssignmentInterval: time.Second}
-	timesOf := func(string) group.ConsumerTimes { return times }
+	times := config.ConsumerTimes{SessionTimeout: time.Minute, HeartbeatInterval: time.Second, AssignmentInterval: time.Second}
+	timesOf := func(string) config.ConsumerTimes { return times }
 	cfg, ids := group.ConfigOf(config.Defaults().Groups), 0
 	cfg.Image, cfg.Consumer.Times = func() *metadata.Image { return c.image }, timesOf
 	cfg.NewID = func() string { ids++; return fmt.Sprint(ids) }
 	cfg.Share = group.ShareConfig{SizeMax: 10_000, Times: timesOf}
-	cfg.Streams = group.StreamsConfig{SizeMax: 10_000, Times: func(string) group.StreamsTimes {
-		return group.StreamsTimes{ConsumerTimes: times}
+	cfg.Streams = group.StreamsConfig{SizeMax: 10_000, Times: func(string) config.StreamsGroup {
+		return config.StreamsGroup{ConsumerTimes: times}
 	}}
 	c.Machine = group.New(cfg)
 	return c
@@ -86,6 +87,20 @@ func (c *coordinator) perform(e coord.Effects) any {
 	return c.response
 }
 
+// sendConsumerHeartbeat handles a heartbeat as the request handler does, with the scans that it needs.
+func (c *coordinator) sendConsumerHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+	var scan group.RegexScan
+	for {
+		e := scan.Heartbeat(c.Machine, c, group.Client{}, nil, req, c.now)
+		if !scan.Pending() {
+			return c.perform(e).(*kmsg.ConsumerGroupHeartbeatResponse)
+		}
+		if err := scan.Run(context.Background()); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
 func (c *coordinator) check(what string, code int16) {
 	if code != 0 {
 		c.t.Fatalf("%s: got error code %d, want 0", what, code)
@@ -98,7 +113,7 @@ func (c *coordinator) consumerHeartbeat(id, member string, epoch int32, regex st
 	req.Version, req.Group, req.MemberID, req.MemberEpoch, req.RebalanceTimeoutMillis = 1, id, member, epoch, 60_000
 	req.SubscribedTopicNames, req.SubscribedTopicRegex = []string{"topic-0", "topic-1"}, &regex
 	req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	c.check("consumer heartbeat", c.perform(c.ConsumerHeartbeat(c, group.Client{}, req, c.now)).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
+	c.check("consumer heartbeat", c.sendConsumerHeartbeat(req).ErrorCode)
 }
 
 func (c *coordinator) shareHeartbeat(member string, epoch int32) {
@@ -181,7 +196,7 @@ func TestGrowthOfNewTopicForRegexGroupWithTopics(t *testing.T) {
 			c.TopicsUpdated([]string{fmt.Sprint("other-", i)})
 			req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 			req.Version, req.Group, req.MemberID, req.MemberEpoch = 1, "g", "m", 2
-			c.check("heartbeat", c.perform(c.ConsumerHeartbeat(c, group.Client{}, req, c.now)).(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode)
+			c.check("heartbeat", c.sendConsumerHeartbeat(req).ErrorCode)
 		}
 	}}.check(t)
 }
@@ -194,7 +209,7 @@ func TestGrowthOfTopicDeletionWithGroups(t *testing.T) {
 		}
 		return func(int) {
 			c.commit("group-0", "topic-1")
-			e := c.TopicsDeleted([]string{"topic-1"})
+			e := c.KeepOffsets([]string{"topic-1"}, c.now)
 			if len(e.Records) != 1 {
 				f.Fatalf("got %d tombstones, want 1", len(e.Records))
 			}

@@ -277,11 +277,11 @@ func TestStaleACLsBlockAllButSuperUsers(t *testing.T) {
 		SuperUsers: []Principal{{"User", "root"}}, StaleMax: time.Hour, UpToDate: func() time.Time { return upToDate },
 	}, slog.New(slog.DiscardHandler))
 	root, alice := Principal{"User", "root"}, Principal{"User", "alice"}
-	if a.Stale(root) || a.Stale(alice) {
+	if a.StaleFor(Action{Principal: root}) || a.StaleFor(Action{Principal: alice}) {
 		t.Error("current ACLs are reported as stale")
 	}
 	upToDate = upToDate.Add(-2 * time.Hour)
-	if a.Stale(root) || !a.Stale(alice) {
+	if a.StaleFor(Action{Principal: root}) || !a.StaleFor(Action{Principal: alice}) {
 		t.Error("after two hours, want the ACLs stale for a user but not for a super user")
 	}
 }

@@ -91,12 +91,9 @@ func (a *Authorizer) followDisplaced(image *metadata.Image, delta *metadata.Delt
 // returns the same number.
 func (a *Authorizer) Version() uint64 { return a.version.Load() }
 
-// Stale reports whether the ACLs may be too old to authorize a principal's requests. It is always
-// false for super users, who need no ACLs.
-func (a *Authorizer) Stale(who Principal) bool { return a.StaleFor(Action{Principal: who}) }
-
-// StaleFor is like Stale for the client of an action, which may be a super user through its legacy
-// name or a group.
+// StaleFor reports whether the ACLs may be too old to authorize the client of an action. It is always
+// false for super users, who need no ACLs. A client may also be a super user through its legacy name
+// or a group.
 func (a *Authorizer) StaleFor(action Action) bool {
 	table := a.table.Load()
 	if table.options.UpToDate == nil || time.Since(table.options.UpToDate()) <= table.options.StaleMax {

@@ -6,15 +6,10 @@ import (
 	"odradek/broker/metadata"
 )
 
-// HostRuleBypassed checks whether a principal would evade a host-based ACL if its requests came
-// from the address via instead of the address client. It returns an ACL that denies client but not
-// via, or that allows via but not client. It returns nil if there is no such ACL. If client is
-// unknown, every deny rule matches it.
-func (a *Authorizer) HostRuleBypassed(who Principal, client, via netip.Addr) *metadata.ACL {
-	return a.HostRuleBypassedBy(Action{Principal: who, Host: client}, via)
-}
-
-// HostRuleBypassedBy is like HostRuleBypassed for the client of an action, including its groups.
+// HostRuleBypassedBy checks whether the client of an action would evade a host-based ACL if its
+// requests came from the address via instead of its own. It returns an ACL that denies the client's
+// address but not via, or that allows via but not the client's address. It returns nil if there is no
+// such ACL. If the client's address is unknown, every deny rule matches it.
 func (a *Authorizer) HostRuleBypassedBy(action Action, via netip.Addr) *metadata.ACL {
 	table, client := a.table.Load(), action.Host
 	if client == via || table.isSuper(&action) {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -234,11 +235,8 @@ func newFixture(t testing.TB, settings ...string) *fixture {
 	t.Helper()
 	var list []config.Property
 	for _, text := range settings {
-		p, err := config.ParseSetting(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, p)
+		key, value, _ := strings.Cut(text, "=")
+		list = append(list, config.Property{Key: key, Value: value})
 	}
 	static, _, err := config.Load(list)
 	if err != nil {

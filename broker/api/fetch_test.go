@@ -418,7 +418,7 @@ func TestRepairFetchNeedsFollowerPermissions(t *testing.T) {
 		h.Authorizer = func(_ *server.Peer, operation Operation, _ ResourceType, _ string) bool { return operation == granted }
 		h.a[0].fetchResult = read(5)
 		req := fetchOf(-1, "a", 0)
-		wire.MarkRepair(req)
+		wire.MarkRepair(req, "")
 		got := do[*kmsg.FetchResponse](h, 12, req).Topics[0].Partitions[0].ErrorCode
 		if served := len(h.a[0].fetched) == 1 && h.a[0].fetched[0].Repair; got != want || served != (want == 0) {
 			t.Errorf("with permission %v: error code %d, served as a repair: %t; want code %d", granted, got, served, want)

@@ -171,7 +171,7 @@ func New(c Config) *Handler {
 		c.Loggers = loggers.New(c.Logger)
 	}
 	if c.Quotas == nil {
-		c.Quotas = quota.New(quota.Config{})
+		c.Quotas = quota.New(config.Quotas{})
 	}
 	h := &Handler{Config: c, node: c.Static.Node(), versions: Versions(), listings: newListingSlots()}
 	h.customAuthorizer = c.ACLs == nil && c.Authorizer != nil

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/quota"
 	"odradek/broker/server"
@@ -16,7 +17,7 @@ import (
 // timing does not matter.
 func limited(t *testing.T, key string, limit float64) *fixture {
 	h := newFixture(t)
-	h.Quotas = quota.New(quota.Config{Samples: 11, Window: 1000 * time.Second, MutationSamples: 1, MutationWindow: time.Second})
+	h.Quotas = quota.New(config.Quotas{Samples: 11, Window: 1000 * time.Second, MutationSamples: 1, MutationWindow: time.Second})
 	h.setQuotas(map[metadata.QuotaEntity]metadata.Quotas{{User: metadata.QuotaName{Kind: metadata.QuotaDefault}}: {key: limit}})
 	return h
 }

@@ -147,13 +147,13 @@ func groupsOf(replicas *replica.Manager, static *config.Static, image func() *me
 	var ids atomic.Int64
 	cfg := group.ConfigOf(config.Defaults().Groups)
 	cfg.Image = image
-	cfg.Consumer.Times = func(id string) group.ConsumerTimes {
+	cfg.Consumer.Times = func(id string) config.ConsumerTimes {
 		return static.Layers(nil, nil).ConsumerTimes(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}])
 	}
-	cfg.Share = group.ShareConfig{SizeMax: 200, Times: func(id string) group.ConsumerTimes {
+	cfg.Share = group.ShareConfig{SizeMax: 200, Times: func(id string) config.ConsumerTimes {
 		return static.Layers(nil, nil).ShareGroup(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}]).ConsumerTimes
 	}}
-	cfg.Streams = group.StreamsConfig{SizeMax: 1 << 30, Times: func(id string) group.StreamsTimes {
+	cfg.Streams = group.StreamsConfig{SizeMax: 1 << 30, Times: func(id string) config.StreamsGroup {
 		return static.Layers(nil, nil).StreamsGroup(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}])
 	}}
 	cfg.NewID = func() string { return fmt.Sprintf("00000000-0000-0000-0000-%012d", ids.Add(1)) }
@@ -173,7 +173,7 @@ type localShares struct {
 }
 
 func (l *localShares) manager(static *config.Static, image func() *metadata.Image) *share.Manager {
-	return share.NewManager(share.Config{NodeID: 1, Persister: l, Timeout: 5 * time.Second, Limits: func(id string) share.Limits {
+	return share.NewManager(share.Config{NodeID: 1, Persister: l, Timeout: 5 * time.Second, Limits: func(id string) config.ShareLimits {
 		return static.Layers(nil, nil).ShareGroup(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}]).ShareLimits
 	}})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"iter"
 	"math"
 
 	"odradek/broker/record"
@@ -24,7 +23,7 @@ func validateRecords(batch record.Batch, from Origin, cfg *Config, nowMs int64) 
 	if convert {
 		if rules.limitsRecordsOf(batch) {
 			// Reject a large record before Body allocates it. Other errors recur below.
-			if _, err := batch.InspectLimited(producedMax, rules.recordMax); errors.Is(err, record.ErrInvalid) {
+			if _, err := batch.Inspect(producedMax, rules.recordMax); errors.Is(err, record.ErrInvalid) {
 				return nil, err
 			}
 		}
@@ -35,7 +34,7 @@ func validateRecords(batch record.Batch, from Origin, cfg *Config, nowMs int64) 
 			contents, err = batch.InspectIn(body)
 		}
 	} else {
-		contents, err = batch.InspectLimited(producedMax, rules.recordMax)
+		contents, err = batch.Inspect(producedMax, rules.recordMax)
 	}
 	if err == nil && from == OriginClient {
 		err = rules.check(batch, body, contents)
@@ -59,18 +58,10 @@ func validateRecords(batch record.Batch, from Origin, cfg *Config, nowMs int64) 
 	return converted, nil
 }
 
-// Look calls see with each record of a produced batch that has not been validated yet, until see
-// returns false. It returns an error if the records can't be read.
-func Look(batch record.Batch, see func(record.Record) bool) error {
-	return visitRecords(batch, batch.RecordsIn, see)
-}
-
-// Skim is like Look, but leaves the headers encoded, as [record.Batch.Skim] does.
+// Skim calls see with each record of a produced batch that has not been validated yet, until see
+// returns false. It leaves the headers encoded, as [record.Batch.Skim] does. It returns an error if
+// the records can't be read.
 func Skim(batch record.Batch, see func(record.Record) bool) error {
-	return visitRecords(batch, batch.SkimIn, see)
-}
-
-func visitRecords(batch record.Batch, records func(body []byte) iter.Seq2[record.Record, error], see func(record.Record) bool) error {
 	if err := batch.Verify(); err != nil {
 		return err
 	}
@@ -79,7 +70,7 @@ func visitRecords(batch record.Batch, records func(body []byte) iter.Seq2[record
 	if err != nil {
 		return err
 	}
-	for each, err := range records(body) {
+	for each, err := range batch.SkimIn(body) {
 		if err != nil {
 			return err
 		}

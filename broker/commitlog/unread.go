@@ -21,13 +21,6 @@ const (
 	unreadOffsetsMax = 1000
 )
 
-// NextTimestamp returns the timestamp of the batch with the first unread record, as defined by
-// [Log.Unread]. found is false if no record is left to read.
-func (l *Log) NextTimestamp(from, endOffset int64) (ms int64, found bool, err error) {
-	records, ms, err := l.Unread(from, endOffset)
-	return ms, records > 0, err
-}
-
 // Unread counts the records in [from, endOffset) that a consumer of committed records has yet to
 // read. Deleted records, transaction markers and aborted records don't count; records of open
 // transactions do. firstMs is the timestamp of the batch with the first counted record, or

@@ -50,9 +50,9 @@ func TestNextTimestamp(t *testing.T) {
 					break
 				}
 			}
-			got, found, err := l.NextTimestamp(from, l.EndOffset())
+			records, got, err := l.Unread(from, l.EndOffset())
 			must(t, err)
-			if got != want || found != wantFound {
+			if found := records > 0; got != want || found != wantFound {
 				t.Fatalf("next record from offset %d has timestamp %d (found %v), want %d (%v)", from, got, found, want, wantFound)
 			}
 		}

@@ -31,8 +31,7 @@ func TestDurationsDoNotOverflow(t *testing.T) {
 		times := map[string]time.Duration{}
 		if err == nil {
 			durationsOf("Node", reflect.ValueOf(static.Node()), times)
-			session, heartbeat, assignment := static.Layers(nil, nil).ConsumerGroup(nil)
-			times["session"], times["heartbeat"], times["assignment"] = session, heartbeat, assignment
+			durationsOf("ConsumerTimes", reflect.ValueOf(static.Layers(nil, nil).ConsumerTimes(nil)), times)
 			durationsOf("ShareGroup", reflect.ValueOf(static.Layers(nil, nil).ShareGroup(nil)), times)
 			durationsOf("StreamsGroup", reflect.ValueOf(static.Layers(nil, nil).StreamsGroup(nil)), times)
 		}

@@ -144,12 +144,6 @@ func (l Layers) ConsumerTimes(group map[string]string) (t ConsumerTimes) {
 	return t
 }
 
-// ConsumerGroup is like ConsumerTimes, but returns the values separately.
-func (l Layers) ConsumerGroup(group map[string]string) (session, heartbeat, assignment time.Duration) {
-	t := l.ConsumerTimes(group)
-	return t.SessionTimeout, t.HeartbeatInterval, t.AssignmentInterval
-}
-
 // ofGroup returns a function that resolves a group's keys, given its settings.
 func (l Layers) ofGroup(group map[string]string) func(*Key) any {
 	return func(k *Key) any { return l.topicValue(k, group) }

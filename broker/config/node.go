@@ -61,33 +61,6 @@ type Node struct {
 	Metrics      Metrics
 	Mirrors      Mirrors
 	Budgets      Budgets
-
-	// These fields duplicate fields of Control and Replicas, so that composite literals that name
-	// them still compile. See released.go.
-	SessionTimeout          time.Duration
-	HeartbeatInterval       time.Duration
-	QuorumFetchTimeout      time.Duration
-	QuorumElectionTimeout   time.Duration
-	LeaderRebalance         bool
-	LeaderImbalanceCheck    time.Duration
-	MetadataSnapshotEntries int32
-	NumPartitions           int32
-	ReplicationFactor       int16
-	ReplicaLagTimeMax       time.Duration
-	ReplicaFetchBytesMax    int32
-	ReplicaFetchResponseMax int32
-	ReplicaFetchBytesMin    int32
-	ReplicaFetchWaitMax     time.Duration
-	ReplicaFetchBackoff     time.Duration
-	ReplicationQuota        Windows
-	MovesQuota              Windows
-	RackAwareReads          bool
-	HighWatermarkCheckpoint time.Duration
-	RetentionCheck          time.Duration
-	InitialTaskDelay        time.Duration
-	RecoveryThreads         int32
-	MoveThreads             int32
-	DirFailureTimeout       time.Duration
 }
 
 // sections returns the parts of a node's configuration, each with the keys that fill it.
@@ -125,7 +98,6 @@ func (l Layers) node() (Node, error) {
 		fill(s.fields, s.keys, l.brokerValue)
 	}
 	n.Replicas.RackAwareReads = r.string("replica.selector.class") == selectorRackAware
-	n.copyEmbedded()
 	n.Metrics.readTLS(r)
 	n.Groups.readProtocols(r.list(rebalanceProtocols))
 	n.Groups.Consumer.readMigration(r.string(migrationPolicy))

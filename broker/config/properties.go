@@ -72,16 +72,6 @@ func ParseProperties(text string) ([]Property, error) {
 	return properties, nil
 }
 
-// ParseSetting parses one "key=value" argument of --set. There is no escaping, which is left to the
-// shell.
-func ParseSetting(text string) (Property, error) {
-	key, value, found := strings.Cut(text, "=")
-	if key = strings.TrimSpace(key); !found || key == "" {
-		return Property{}, fmt.Errorf("%w: a setting is not key=value", ErrSyntax)
-	}
-	return Property{Key: key, Value: strings.TrimSpace(value), Origin: "--set"}, nil
-}
-
 func splitLines(text string) []string {
 	text = strings.ReplaceAll(text, "\r\n", "\n")
 	return strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")

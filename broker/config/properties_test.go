@@ -50,17 +50,6 @@ func TestParseProperties(t *testing.T) {
 	}
 }
 
-func TestParseSetting(t *testing.T) {
-	if p, err := ParseSetting(" a.b = c=d "); err != nil || p.Key != "a.b" || p.Value != "c=d" {
-		t.Errorf("ParseSetting() = %v (error %v), want key a.b with value c=d", p, err)
-	}
-	for _, bad := range []string{"a", "=b", ""} {
-		if _, err := ParseSetting(bad); !errors.Is(err, ErrSyntax) {
-			t.Errorf("ParseSetting(%q) returned %v, want ErrSyntax", bad, err)
-		}
-	}
-}
-
 func FuzzParseProperties(f *testing.F) {
 	for _, seed := range []string{"a=b", `\u0000`, "a\\", "\\u12", "a=\\uD83D\\uDE00", "\\\n\\\n=", ":\r\\:=", "a\x00=\xff"} {
 		f.Add(seed)

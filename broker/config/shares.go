@@ -82,15 +82,6 @@ type ShareGroup struct {
 	Origin    Origin
 	Committed bool // share.isolation.level is read_committed
 	Renewable bool
-
-	// These fields duplicate the fields of ConsumerTimes and ShareLimits, so that composite
-	// literals that name them still compile. See released.go.
-	SessionTimeout     time.Duration
-	HeartbeatInterval  time.Duration
-	AssignmentInterval time.Duration
-	LockDuration       time.Duration
-	DeliveriesMax      int16
-	InFlightMax        int
 }
 
 // ShareLimits limit the delivery of records to a share group.
@@ -134,7 +125,6 @@ var shareGroupKeys = table(func(s *ShareGroup) []Key {
 // ShareGroup returns the configuration of a share group, given its settings.
 func (l Layers) ShareGroup(group map[string]string) (s ShareGroup) {
 	fill(&s, shareGroupKeys, l.ofGroup(group))
-	s.copyEmbedded()
 	r := reader{func(name string) any { return l.topicValue(groupIndex[name], group) }}
 	s.Origin = originOf(r.string("share.auto.offset.reset"))
 	s.DeadLetters = r.string(DeadLetterTopic) != ""

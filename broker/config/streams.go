@@ -35,15 +35,6 @@ type StreamsGroup struct {
 	ConsumerTimes
 	InitialDelay time.Duration // of the first assignment
 	Standbys     int           // copies of each task's state
-
-	// These fields duplicate the fields of ConsumerTimes, so that composite literals that name them
-	// still compile. See released.go.
-	SessionTimeout     time.Duration
-	HeartbeatInterval  time.Duration
-	AssignmentInterval time.Duration
-	// copied holds the values that were last copied from ConsumerTimes into the three fields above,
-	// so that Reconciled can tell whether a program has changed those fields.
-	copied ConsumerTimes
 }
 
 // streamsGroupKeys are the keys of a streams group's own configuration.
@@ -70,6 +61,5 @@ var streamsGroupKeys = table(func(s *StreamsGroup) []Key {
 // StreamsGroup returns the configuration of a streams group, given its settings.
 func (l Layers) StreamsGroup(group map[string]string) (s StreamsGroup) {
 	fill(&s, streamsGroupKeys, l.ofGroup(group))
-	s.copyEmbedded()
 	return s
 }

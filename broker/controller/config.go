@@ -76,13 +76,6 @@ type Config struct {
 	InitialLevel int16
 	// Control holds the controller settings. The zero value selects the defaults.
 	config.Control
-	// These fields are kept for programs written against release 0.1.0, which had no Control. A
-	// non-zero value overrides the corresponding setting in Control (see compat.go).
-	NumPartitions                                                                       int32
-	ReplicationFactor                                                                   int16
-	SessionTimeout, HeartbeatInterval, FetchTimeout, ElectionTimeout, RebalanceInterval time.Duration
-	NoRebalance                                                                         bool
-	SnapshotEntries                                                                     uint64
 
 	// Mutate checks topic changes against a client's controller mutation quota, and charges them to
 	// it. It is called on the active controller. By default there is no quota.
@@ -112,7 +105,6 @@ func (c Config) withDefaults() Config {
 	if c.Control == (config.Control{}) {
 		c.Control = config.Defaults().Control
 	}
-	c.applyLegacyFields()
 	c.Advertise = cmp.Or(c.Advertise, c.Controllers[c.NodeID])
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -16,15 +16,12 @@ type ConsumerConfig struct {
 	Assignors []string // group.consumer.assignors; the first is the default
 	Migration
 	// Times returns a group's timing settings, which default to the broker's.
-	Times func(group string) ConsumerTimes
+	Times func(group string) config.ConsumerTimes
 }
 
 // Migration controls whether a non-empty group may be upgraded to the consumer protocol, and
 // downgraded again (group.consumer.migration.policy).
 type Migration struct{ Upgrade, Downgrade bool }
-
-// ConsumerTimes are the timing settings of a consumer group.
-type ConsumerTimes = config.ConsumerTimes
 
 // DescribeConsumer handles ConsumerGroupDescribe for one group. The response is a
 // kmsg.ConsumerGroupDescribeResponseGroup.

@@ -13,7 +13,7 @@ import (
 	"odradek/broker/group/assign"
 )
 
-// ConsumerHeartbeat handles ConsumerGroupHeartbeat, with which a member joins, reports its
+// consumerHeartbeat handles ConsumerGroupHeartbeat, with which a member joins, reports its
 // subscription and owned partitions, receives its assignment, or leaves. The response is a
 // *kmsg.ConsumerGroupHeartbeatResponse.
 //
@@ -22,18 +22,6 @@ import (
 //  1. Update the member's subscription, which may bump the group epoch.
 //  2. Compute the target assignment of all members, if it is older than the group epoch.
 //  3. Move this member towards its target (consumerMember.reconcile).
-func (m *Machine) ConsumerHeartbeat(to coord.Caller, client Client, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
-	return m.ConsumerHeartbeatSeeing(to, client, nil, req, now)
-}
-
-// ConsumerHeartbeatSeeing is ConsumerHeartbeat for a client that may not describe all topics. A
-// regular expression matches only topics for which authorized returns true.
-func (m *Machine) ConsumerHeartbeatSeeing(to coord.Caller, client Client, authorized func(topic string) bool, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
-	e := m.consumerHeartbeat(to, client, authorized, nil, req, now)
-	m.checkConsumerResult(req, &e)
-	return e
-}
-
 func (m *Machine) consumerHeartbeat(to coord.Caller, client Client, authorized func(topic string) bool, scanned map[string]scanResult, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
 	if err := m.checkConsumerHeartbeat(req); err != nil {
 		return rejectConsumer(to, err)

@@ -69,7 +69,7 @@ func (d *consumerModel) beat(c *consumer, lost bool) {
 			d.applyResponse(c, r)
 		}
 	}
-	d.perform(d.machine.ConsumerHeartbeat(caller{d.world, "c"}, Client{ID: "c"}, req, d.now))
+	d.sendConsumerHeartbeat(caller{d.world, "c"}, Client{ID: "c"}, nil, req)
 	if lost {
 		c.full = true
 	}
@@ -112,7 +112,7 @@ func (d *consumerModel) leave(c *consumer, back bool) {
 		req.MemberEpoch = epochLeaveStatic
 	}
 	d.responseHook = func(string, any) {}
-	d.perform(d.machine.ConsumerHeartbeat(caller{d.world, "c"}, Client{ID: "c"}, req, d.now))
+	d.sendConsumerHeartbeat(caller{d.world, "c"}, Client{ID: "c"}, nil, req)
 	d.restart(c)
 }
 

@@ -32,8 +32,8 @@ type scanResult struct {
 	version uint64
 }
 
-// Heartbeat is Machine.ConsumerHeartbeatSeeing, except that it has no effects if the request needs
-// a scan first.
+// Heartbeat handles ConsumerGroupHeartbeat, or has no effects if the request needs a scan first. A
+// regular expression matches only topics for which authorized, if it is not nil, returns true.
 func (s *RegexScan) Heartbeat(m *Machine, to coord.Caller, client Client, authorized func(topic string) bool, req *kmsg.ConsumerGroupHeartbeatRequest, now time.Time) coord.Effects {
 	if s.machine != m { // the versions of a reloaded shard start over
 		*s = RegexScan{machine: m}

@@ -7,7 +7,7 @@ import (
 
 func TestSlowMatchingDoesNotHoldTheShard(t *testing.T) {
 	w := newWorld()
-	w.perform(w.machine.ConsumerHeartbeat(caller{w, "m"}, Client{}, w.consumerRequest(params{"id": "m", "topics": "a"}), w.now))
+	w.sendConsumerHeartbeat(caller{w, "m"}, Client{}, nil, w.consumerRequest(params{"id": "m", "topics": "a"}))
 	scans := func() (n int) {
 		req := w.consumerRequest(params{"id": "m", "regex": strings.Repeat(".*", 5000)})
 		for scan := new(RegexScan); ; n++ {

@@ -11,7 +11,7 @@ func TestRegexMatchesOnlyAuthorizedTopics(t *testing.T) {
 	w := newWorld()
 	w.topics([]string{"seen:1", "hidden:1"})
 	sees := func(topic string) bool { return topic == "seen" }
-	w.perform(w.machine.ConsumerHeartbeatSeeing(caller{w, "m"}, Client{}, sees, w.consumerRequest(params{"id": "m", "regex": ".*"}), w.now))
+	w.sendConsumerHeartbeat(caller{w, "m"}, Client{}, sees, w.consumerRequest(params{"id": "m", "regex": ".*"}))
 	if got := w.machine.consumerOf("g").regexes[".*"].topics; !slices.Equal(got, []string{"seen"}) {
 		t.Errorf("the expression matches %q, want only \"seen\"", got)
 	}

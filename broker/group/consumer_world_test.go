@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -202,4 +203,19 @@ func formatAssignedEpochs(m *consumerMember) string {
 	}
 	slices.Sort(parts)
 	return " since " + strings.Join(parts, " ")
+}
+
+// sendConsumerHeartbeat handles a heartbeat as the request handler does, with the scans that it needs.
+func (w *world) sendConsumerHeartbeat(to coord.Caller, client Client, authorized func(string) bool, req *kmsg.ConsumerGroupHeartbeatRequest) {
+	var scan RegexScan
+	for {
+		e := scan.Heartbeat(w.machine, to, client, authorized, req, w.now)
+		if !scan.Pending() {
+			w.perform(e)
+			return
+		}
+		if err := scan.Run(context.Background()); err != nil {
+			panic(err)
+		}
+	}
 }

@@ -94,7 +94,7 @@ func (m *Machine) sessionTimeout(g *group, id string) time.Duration {
 	case g.share != nil:
 		return m.cfg.Share.Times(g.id).SessionTimeout
 	case g.streams != nil:
-		return m.cfg.Streams.Times(g.id).Reconciled().SessionTimeout
+		return m.cfg.Streams.Times(g.id).SessionTimeout
 	}
 	return m.consumerSessionTimeout(g, g.consumer.members[id])
 }

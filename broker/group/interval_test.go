@@ -24,7 +24,7 @@ func TestConsumerHeartbeatIntervalShortensDuringChanges(t *testing.T) {
 		if owned != "" {
 			args["owned"] = owned
 		}
-		w.perform(w.machine.ConsumerHeartbeat(caller{w, id}, Client{}, w.consumerRequest(args), w.now))
+		w.sendConsumerHeartbeat(caller{w, id}, Client{}, nil, w.consumerRequest(args))
 		if resp.ErrorCode != 0 {
 			t.Fatalf("heartbeat of %s failed: %s", id, *resp.ErrorMessage)
 		}

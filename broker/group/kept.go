@@ -47,8 +47,8 @@ func (m *Machine) replayKept(r coord.Record) error {
 	return nil
 }
 
-// KeepOffsets is like TopicsDeleted, and first copies the offsets of kept topics. It must also be
-// called when a deleted topic is restored or no longer kept.
+// KeepOffsets removes the committed offsets of deleted topics, and first copies those of kept topics.
+// It must also be called when a deleted topic is restored or no longer kept.
 func (m *Machine) KeepOffsets(deleted []string, now time.Time) coord.Effects {
 	return m.removeOrphans(deleted, deleted, now)
 }

@@ -19,11 +19,6 @@ import (
 // A topic cannot be missing merely because this node's metadata is stale: the metadata that made
 // this node the coordinator is newer than every commit that the previous coordinator accepted.
 
-// TopicsDeleted removes the committed offsets of deleted topics.
-func (m *Machine) TopicsDeleted(names []string) coord.Effects {
-	return m.deleteOffsets(m.findOrphans(m.cfg.Image(), names, names))
-}
-
 // TopicsCreated removes the offsets that new topics would inherit from earlier ones with their names.
 func (m *Machine) TopicsCreated(names []string, now time.Time) coord.Effects {
 	if len(m.findOrphans(m.cfg.Image(), names, nil)) == 0 {

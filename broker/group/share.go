@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
@@ -40,7 +41,7 @@ const AssignorSimple = "simple"
 type ShareConfig struct {
 	SizeMax int // group.share.max.size
 	// Times returns a group's timing settings, which default to the broker's.
-	Times func(group string) ConsumerTimes
+	Times func(group string) config.ConsumerTimes
 }
 
 // shareMember is a member of a share group. It is immutable: an update replaces it.

@@ -33,11 +33,8 @@ const NotReady State = "NotReady"
 type StreamsConfig struct {
 	SizeMax int // group.streams.max.size
 	// Times returns a group's settings, which default to the broker's.
-	Times func(group string) StreamsTimes
+	Times func(group string) config.StreamsGroup
 }
-
-// StreamsTimes are the timing settings of a streams group, and its number of standby replicas.
-type StreamsTimes = config.StreamsGroup
 
 // streamsTask identifies a task.
 type streamsTask struct {

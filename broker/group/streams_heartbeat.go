@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
 	"odradek/broker/group/streams"
@@ -162,7 +163,7 @@ type streamsBeat struct {
 	s      *streamsGroup
 	req    *kmsg.StreamsGroupHeartbeatRequest
 	client Client
-	times  StreamsTimes
+	times  config.StreamsGroup
 
 	member     *streamsMember
 	topology   *streams.Topology
@@ -181,7 +182,7 @@ type streamsBeat struct {
 func (m *Machine) newStreamsBeat(client Client, req *kmsg.StreamsGroupHeartbeatRequest, now time.Time) (*streamsBeat, *requestError) {
 	joining := req.MemberEpoch == epochJoin
 	g := m.groups[req.Group]
-	b := &streamsBeat{baseBeat: baseBeat{m: m, now: now, img: m.cfg.Image()}, req: req, client: client, times: m.cfg.Streams.Times(req.Group).Reconciled()}
+	b := &streamsBeat{baseBeat: baseBeat{m: m, now: now, img: m.cfg.Image()}, req: req, client: client, times: m.cfg.Streams.Times(req.Group)}
 	switch {
 	case g == nil && !joining:
 		return nil, requestErrorf(kerr.GroupIDNotFound, "Streams group %s not found.", req.Group)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 )
 
@@ -95,7 +96,7 @@ func (w *world) runLine(t testing.TB, fields []string) {
 	case "describe":
 		w.perform(m.Describe(to, args.group(), 6))
 	case "consumer":
-		w.perform(m.ConsumerHeartbeat(to, Client{fields[0], "/host"}, w.consumerRequest(args), w.now))
+		w.sendConsumerHeartbeat(to, Client{fields[0], "/host"}, nil, w.consumerRequest(args))
 	case "describe-consumer":
 		w.perform(m.DescribeConsumer(to, args.group()))
 	case "streams":
@@ -152,13 +153,13 @@ func (w *world) control(t testing.TB, who, verb string, args params) bool {
 	case "topics":
 		w.topics(strings.Split(args["list"], ","))
 	case "times":
-		w.times = ConsumerTimes{
+		w.times = config.ConsumerTimes{
 			SessionTimeout:     time.Duration(args.number("session", 45)) * time.Second,
 			HeartbeatInterval:  5 * time.Second,
 			AssignmentInterval: time.Duration(args.number("assignment", 0)) * time.Second,
 		}
 	case "topic-deleted":
-		w.perform(w.machine.TopicsDeleted([]string{args["topic"]}))
+		w.perform(w.machine.KeepOffsets([]string{args["topic"]}, w.now))
 	default:
 		t.Fatalf("unknown world command %s", verb)
 	}

@@ -94,7 +94,7 @@ func TestCorruptStateIsFound(t *testing.T) {
 		{"member-left", "classic", func(w *world, _ *group) {
 			_ = w.machine.expectRemoved(&kmsg.LeaveGroupRequest{Group: "classic", Members: []kmsg.LeaveGroupRequestMember{{MemberID: "a-1"}}})()
 		}, ""},
-		{"deletion", "classic", func(w *world, _ *group) { _ = w.machine.TopicsDeleted([]string{"t"}).Postcondition() }, ""},
+		{"deletion", "classic", func(w *world, _ *group) { _ = w.machine.KeepOffsets([]string{"t"}, w.now).Postcondition() }, ""},
 		{"topics-current", "consumer", func(w *world, g *group) {
 			g.consumer.hash, g.consumer.seen = g.consumer.hash+1, w.machine.changes.version
 			w.machine.noteChanges([]string{"t"}, false)

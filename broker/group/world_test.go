@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	_ "odradek/broker/base/invariant/strict"
+	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
 )
@@ -23,7 +24,7 @@ type world struct {
 	log     []coord.Record
 	ids     int
 	image   *metadata.Image
-	times   ConsumerTimes
+	times   config.ConsumerTimes
 	// standbys and initialDelay are the standby replica count and the initial rebalance delay of
 	// streams groups.
 	standbys     int
@@ -45,16 +46,16 @@ func newWorld() *world {
 		OffsetsRetention: time.Hour, ExpiryInterval: 10 * time.Minute, MetadataBytesMax: 16,
 		Consumer: ConsumerConfig{
 			SizeMax: 10, Assignors: []string{AssignorUniform, AssignorRange}, Migration: Migration{Upgrade: true, Downgrade: true},
-			Times: func(string) ConsumerTimes { return w.times },
+			Times: func(string) config.ConsumerTimes { return w.times },
 		},
 		Image: func() *metadata.Image { return w.image },
-		Share: ShareConfig{SizeMax: 10, Times: func(string) ConsumerTimes { return w.times }},
-		Streams: StreamsConfig{SizeMax: 10, Times: func(string) StreamsTimes {
-			return StreamsTimes{ConsumerTimes: w.times, Standbys: w.standbys, InitialDelay: w.initialDelay}
+		Share: ShareConfig{SizeMax: 10, Times: func(string) config.ConsumerTimes { return w.times }},
+		Streams: StreamsConfig{SizeMax: 10, Times: func(string) config.StreamsGroup {
+			return config.StreamsGroup{ConsumerTimes: w.times, Standbys: w.standbys, InitialDelay: w.initialDelay}
 		}},
 		NewID: func() string { w.ids++; return fmt.Sprint(w.ids) },
 	}
-	w.times = ConsumerTimes{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second}
+	w.times = config.ConsumerTimes{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second}
 	w.machine, w.shadow = New(&w.cfg), New(&w.cfg)
 	return w
 }

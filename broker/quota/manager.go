@@ -10,9 +10,6 @@ import (
 	"odradek/broker/metadata"
 )
 
-// Config defines how rates are measured. The minimum is one window of 1 ns.
-type Config = config.Quotas
-
 // trackedMax limits the number of clients that are tracked separately, because clients can choose
 // any number of IDs. Further clients share a single rate.
 const trackedMax = 20_000
@@ -20,7 +17,7 @@ const trackedMax = 20_000
 // Manager measures clients' usage on this node. It is safe for concurrent use, and costs nothing
 // while there are no limits.
 type Manager struct {
-	cfg    Config
+	cfg    config.Quotas
 	limits atomic.Pointer[limits] // nil if there are no quotas
 	accept atomic.Int64           // connections per second
 
@@ -38,8 +35,9 @@ type usageKey struct {
 	ip   string
 }
 
-// New returns a Manager without limits.
-func New(cfg Config) *Manager {
+// New returns a Manager without limits. cfg defines how rates are measured; the minimum is one
+// window of 1 ns.
+func New(cfg config.Quotas) *Manager {
 	m := &Manager{cfg: cfg, rates: map[usageKey]*rate{}, buckets: map[usageKey]*bucket{}}
 	m.SetAcceptRate(math.MaxInt32)
 	return m

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	_ "odradek/broker/base/steady"
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 )
 
@@ -16,7 +17,7 @@ var start = time.Unix(1_700_000_000, 0)
 
 func at(seconds float64) time.Time { return start.Add(time.Duration(seconds * float64(time.Second))) }
 
-var counting = Config{Samples: 11, Window: time.Second, MutationSamples: 11, MutationWindow: time.Second}
+var counting = config.Quotas{Samples: 11, Window: time.Second, MutationSamples: 11, MutationWindow: time.Second}
 
 func named(name string) metadata.QuotaName {
 	return metadata.QuotaName{Kind: metadata.QuotaNamed, Name: name}

@@ -2,6 +2,7 @@ package record
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 )
@@ -54,7 +55,7 @@ func BenchmarkInspect(b *testing.B) {
 				b.SetBytes(100_000)
 				b.ReportAllocs()
 				for b.Loop() {
-					if _, err := batch.Inspect(1 << 20); err != nil {
+					if _, err := batch.Inspect(1<<20, math.MaxInt32); err != nil {
 						b.Fatal(err)
 					}
 				}

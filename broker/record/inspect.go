@@ -21,13 +21,10 @@ type Contents struct {
 // Compressed records are decompressed incrementally, up to limit bytes in total. It does not
 // allocate per record.
 //
-// The errors are ErrCorrupt, ErrTooLarge and ErrUnsupportedCodec. The batch must have passed
-// Validate.
-func (b Batch) Inspect(limit int) (Contents, error) { return b.InspectLimited(limit, math.MaxInt32) }
-
-// InspectLimited is like Inspect, but also returns ErrInvalid if a compressed record declares a
-// length above recordMax. It does so before it buffers that record.
-func (b Batch) InspectLimited(limit int, recordMax int64) (Contents, error) {
+// It returns ErrInvalid if a compressed record declares a length above recordMax, before it buffers
+// that record. The other errors are ErrCorrupt, ErrTooLarge and ErrUnsupportedCodec. The batch must
+// have passed Validate.
+func (b Batch) Inspect(limit int, recordMax int64) (Contents, error) {
 	if b.Codec() == None {
 		return b.InspectIn(b[HeaderSize:])
 	}

@@ -67,7 +67,7 @@ func TestInspectSummarizesRecords(t *testing.T) {
 				{"larger than a window", []Record{{Timestamp: 1, Key: []byte("k"), Value: []byte(strings.Repeat("0123456789", windowSize/8))}, {Timestamp: 2, Key: []byte("k")}},
 					Contents{MaxTimestamp: 2, MinTimestamp: 1, Consecutive: true}},
 			} {
-				got, err := build(t, b, test.records).Inspect(4 * windowSize)
+				got, err := build(t, b, test.records).Inspect(4*windowSize, math.MaxInt32)
 				if err != nil || got != test.want {
 					t.Errorf("%s: %+v, %v, want %+v", test.name, got, err, test.want)
 				}
@@ -117,7 +117,7 @@ func TestInspectRejectsMalformedRecords(t *testing.T) {
 	} {
 		for codec := None; codec.Known(); codec++ {
 			batch := batchWith(t, codec, test.count, test.body)
-			if _, err := batch.Inspect(inspectMax); !errors.Is(err, test.want) {
+			if _, err := batch.Inspect(inspectMax, math.MaxInt32); !errors.Is(err, test.want) {
 				t.Errorf("%s, %s: error %v, want %v", test.name, codec, err, test.want)
 			}
 		}
@@ -140,11 +140,11 @@ func TestInspectRejectsInvalidCompression(t *testing.T) {
 			"not compressed": two, "nothing": nil, "compressed twice": pack(packed), "cut short": packed[:len(packed)-5],
 			"something behind": slices.Concat(packed, []byte("something else")),
 		} {
-			if _, err := batchAround(t, codec, 2, body).Inspect(inspectMax); !errors.Is(err, ErrCorrupt) {
+			if _, err := batchAround(t, codec, 2, body).Inspect(inspectMax, math.MaxInt32); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("%s, %s: got error %v, want ErrCorrupt", codec, name, err)
 			}
 		}
-		_, err := batchAround(t, codec, 2, slices.Concat(pack(two[:9]), pack(two[9:]))).Inspect(inspectMax)
+		_, err := batchAround(t, codec, 2, slices.Concat(pack(two[:9]), pack(two[9:]))).Inspect(inspectMax, math.MaxInt32)
 		if joined := codec == Gzip || codec == Zstd; joined != (err == nil) {
 			t.Errorf("%s, two frames: got error %v, want accepted = %v", codec, err, joined)
 		}
@@ -179,7 +179,7 @@ func TestInspectAcceptsOnlyLZ4FramesThatClientsRead(t *testing.T) {
 		{"of a dictionary", changed(frame(), 4, 1), false},
 	} {
 		batch := batchAround(t, LZ4, 2, test.frame)
-		if _, err := batch.Inspect(inspectMax); test.good != (err == nil) || err != nil && !errors.Is(err, ErrCorrupt) {
+		if _, err := batch.Inspect(inspectMax, math.MaxInt32); test.good != (err == nil) || err != nil && !errors.Is(err, ErrCorrupt) {
 			t.Errorf("frame %s: got error %v, want accepted: %t", test.name, err, test.good)
 		}
 		if records, err := collect(batch, inspectMax); test.good && (err != nil || len(records) != 2) {
@@ -194,7 +194,7 @@ func TestInspectEnforcesSizeLimit(t *testing.T) {
 		if codec == None {
 			want = ErrCorrupt // the whole body is visible
 		}
-		if _, err := batchWith(t, codec, 1, binary.AppendVarint(nil, math.MaxInt32)).Inspect(inspectMax); !errors.Is(err, want) {
+		if _, err := batchWith(t, codec, 1, binary.AppendVarint(nil, math.MaxInt32)).Inspect(inspectMax, math.MaxInt32); !errors.Is(err, want) {
 			t.Errorf("%s, a record of 2 GiB: error %v", codec, err)
 		}
 	}
@@ -202,7 +202,7 @@ func TestInspectEnforcesSizeLimit(t *testing.T) {
 		b := NewBuilder()
 		b.Codec, b.Xerial = c.codec, c.xerial
 		batch := build(t, b, []Record{{Value: make([]byte, 3*windowSize)}, {Value: make([]byte, 3*windowSize)}})
-		if _, err := batch.Inspect(5 * windowSize); !errors.Is(err, ErrTooLarge) {
+		if _, err := batch.Inspect(5*windowSize, math.MaxInt32); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s: got error %v, want ErrTooLarge", c.name, err)
 		}
 	}
@@ -214,7 +214,7 @@ func TestInspectDoesNotAllocatePerRecord(t *testing.T) {
 		b.Codec, b.Xerial = c.codec, c.xerial
 		batch := build(t, b, sampleRecords(1_000))
 		allocs := testing.AllocsPerRun(100, func() {
-			if _, err := batch.Inspect(inspectMax); err != nil {
+			if _, err := batch.Inspect(inspectMax, math.MaxInt32); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -242,7 +242,7 @@ func FuzzInspect(f *testing.F) {
 		if b.Validate() != nil {
 			return
 		}
-		got, err := b.Inspect(limit)
+		got, err := b.Inspect(limit, math.MaxInt32)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooLarge) {
 				t.Errorf("error %v wraps none of the package's errors", err)

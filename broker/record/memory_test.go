@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"errors"
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -29,7 +30,7 @@ func TestHugeRecordNeedsTheHugeSlot(t *testing.T) {
 		hugeSlot <- struct{}{}
 		done := make(chan error)
 		go func() {
-			_, err := batch.Inspect(limit)
+			_, err := batch.Inspect(limit, math.MaxInt32)
 			done <- err
 		}()
 		for !isWaitingForHugeSlot() {
@@ -71,7 +72,7 @@ func TestDeclaredSizesAreNotAllocated(t *testing.T) {
 		var err error
 		allocated := allocatedBy(func() {
 			_, err = Decompress(test.codec, test.src, 128<<20)
-			_, _ = batchAround(t, test.codec, 1, test.src).Inspect(128 << 20) // The content is not a record.
+			_, _ = batchAround(t, test.codec, 1, test.src).Inspect(128<<20, math.MaxInt32) // The content is not a record.
 		})
 		if !errors.Is(err, test.want) || allocated > LargeBytesMax {
 			t.Errorf("%s: got error %v after allocating %d bytes, want %v within 8 MiB", name, err, allocated, test.want)
@@ -92,7 +93,7 @@ func TestZstdWithLargeWindowIsRead(t *testing.T) {
 	batch := batchAround(t, Zstd, 2, packed.Bytes())
 	for limit, want := range map[int]error{len(body): nil, len(body) - 1: ErrTooLarge, len(body) / 2: ErrTooLarge} {
 		got, err := batch.Body(limit)
-		_, inspectErr := batch.Inspect(limit)
+		_, inspectErr := batch.Inspect(limit, math.MaxInt32)
 		if !errors.Is(err, want) || !errors.Is(inspectErr, want) || want == nil && !bytes.Equal(got, body) {
 			t.Errorf("limit %d: got %d bytes and the errors %v and %v, want %v", limit, len(got), err, inspectErr, want)
 		}

@@ -98,16 +98,6 @@ type ManagerConfig struct {
 	Compaction config.Cleaner
 	// Scrub configures scrub and repair. Nil selects the defaults.
 	Scrub *config.Scrub
-
-	// Release 0.1.0 had these fields instead of Replicas and Compaction. Non-zero values override
-	// those structs; see released.go.
-	RackAwareReads                                                                  bool
-	ReplicaLagTimeMax, FetchWaitMax, FetchBackoff, SocketTimeout                    time.Duration
-	FetchMinBytes, FetchMaxBytes, FetchResponseMaxBytes                             int32
-	CheckpointInterval, RetentionCheckInterval, InitialTaskDelay, DirFailureTimeout time.Duration
-	OpenParallelism, MoveParallelism                                                int
-	Replication, Moves                                                              Windows
-	Cleaner                                                                         CleanerConfig
 }
 
 // closersMax is how many logs of a directory are closed, or synced after recovery, concurrently.
@@ -127,13 +117,12 @@ func (c ManagerConfig) withDefaults() ManagerConfig {
 		c.Replicas = config.Defaults().Replicas
 	}
 	if c.Compaction == (config.Cleaner{}) {
-		c.Compaction = c.Cleaner.settings()
+		c.Compaction = config.Defaults().Cleaner
 	}
 	if c.Scrub == nil {
 		defaults := config.Defaults().Scrub
 		c.Scrub = &defaults
 	}
-	c.applyLegacyFields()
 	if c.OnFetch == nil {
 		c.OnFetch = func(int32, time.Duration, error) {}
 	}

@@ -122,7 +122,7 @@ func (s *peer) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponse, er
 	topic.TopicID, topic.Partitions = s.partition.topicID, []kmsg.FetchRequestTopicPartition{part}
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.MaxBytes, req.SessionEpoch, req.Topics = fetchVersion, maxBytes, -1, []kmsg.FetchRequestTopic{topic}
-	wire.MarkRepairFrom(req, s.replacedLog)
+	wire.MarkRepair(req, s.replacedLog)
 	s.link.Conn().LimitSilence(peerTimeout)
 	resp, err := s.link.Conn().Do(ctx, req)
 	if err != nil {

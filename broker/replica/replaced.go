@@ -69,7 +69,7 @@ func (l *replacedLog) read(_ context.Context, offset int64) (batches []byte, res
 	return batches, resume, err
 }
 
-// serveRepair serves a repair fetch from the log that it names; see wire.MarkRepairFrom.
+// serveRepair serves a repair fetch from the log that it names; see wire.MarkRepair.
 func (rp *repairer) serveRepair(req *FetchRequest) FetchResult {
 	if req.ReplacedLog == "" {
 		// The list comes second, so that a log that is being replaced is not missed by both.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/base/multimap"
+	"odradek/broker/config"
 	"odradek/broker/internal/deadletter"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
@@ -32,7 +33,7 @@ type Config struct {
 	NodeID    int32
 	Persister Persister
 	// Limits returns the limits of a group.
-	Limits func(group string) Limits
+	Limits func(group string) config.ShareLimits
 	// WriteLetters is deadletter.Writer.Write. It is only called for groups with Limits.DeadLetters.
 	WriteLetters func(ctx context.Context, key state.Key, pending []deadletter.Range) (end int64, f *deadletter.Failure)
 	// Timeout limits a request to the share coordinator.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/share/state"
 )
@@ -22,8 +23,8 @@ func (r *fakePersister) Read(context.Context, state.Key, int32) (state.State, er
 func (r *fakePersister) Write(context.Context, state.Key, state.State) error { return nil }
 
 func newManagerOf(p Persister) *Manager {
-	return NewManager(Config{NodeID: 1, Persister: p, Timeout: time.Second, Limits: func(string) Limits {
-		return Limits{LockDuration: time.Second, DeliveriesMax: 5, InFlightMax: 100}
+	return NewManager(Config{NodeID: 1, Persister: p, Timeout: time.Second, Limits: func(string) config.ShareLimits {
+		return config.ShareLimits{LockDuration: time.Second, DeliveriesMax: 5, InFlightMax: 100}
 	}})
 }
 
@@ -234,8 +235,8 @@ func TestFetchStopsAtTheLimitOfRecordsInFlight(t *testing.T) {
 
 func TestChangedSettingsReachLoadedPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		current := Limits{LockDuration: time.Minute, DeliveriesMax: 5, InFlightMax: 10}
-		m := NewManager(Config{NodeID: 1, Persister: &fakePersister{}, Timeout: time.Second, Limits: func(string) Limits { return current }})
+		current := config.ShareLimits{LockDuration: time.Minute, DeliveriesMax: 5, InFlightMax: 10}
+		m := NewManager(Config{NodeID: 1, Persister: &fakePersister{}, Timeout: time.Second, Limits: func(string) config.ShareLimits { return current }})
 		defer m.Close()
 		ch := make(chan struct{}, 1)
 		p := enterReady(t, m, ch)

@@ -13,9 +13,6 @@ import (
 	"odradek/broker/share/state"
 )
 
-// Limits are the share settings of a group.
-type Limits = config.ShareLimits
-
 // The delivery states of records. Acquired records become available when the state is loaded from
 // the log.
 const (
@@ -88,7 +85,7 @@ type Window struct {
 	// neither acknowledged nor archived.
 	spans      []span
 	start, end int64
-	limits     Limits
+	limits     config.ShareLimits
 	// suspects is the range of repeatedly released records that isolate is subdividing.
 	suspects Range
 
@@ -100,7 +97,7 @@ type Window struct {
 
 // NewWindow returns a window for a stored state. Records between the batches have not been
 // delivered yet.
-func NewWindow(start int64, batches []state.Batch, limits Limits) *Window {
+func NewWindow(start int64, batches []state.Batch, limits config.ShareLimits) *Window {
 	w := &Window{start: start, end: start, limits: limits, suspects: Range{-1, -1}}
 	for _, b := range batches {
 		if b.First < w.end {

@@ -9,10 +9,11 @@ import (
 	"pgregory.net/rapid"
 
 	_ "odradek/broker/base/steady"
+	"odradek/broker/config"
 	"odradek/broker/share/state"
 )
 
-var limits = Limits{LockDuration: 10 * time.Second, DeliveriesMax: 3, InFlightMax: 30}
+var limits = config.ShareLimits{LockDuration: 10 * time.Second, DeliveriesMax: 3, InFlightMax: 30}
 
 // model is a simple implementation of Window, with one entry per offset.
 type model struct {
@@ -302,7 +303,7 @@ func TestAcquireSplitsRangesAtBatchBoundaries(t *testing.T) {
 		{Portion{Records: 100}, []int64{0, 5, 10}},
 		{Portion{Records: 100, Piece: 5, Strict: true}, []int64{0}},
 	} {
-		w := NewWindow(0, nil, Limits{LockDuration: time.Second, DeliveriesMax: 5, InFlightMax: 100})
+		w := NewWindow(0, nil, config.ShareLimits{LockDuration: time.Second, DeliveriesMax: 5, InFlightMax: 100})
 		var got []int64
 		for _, g := range w.Acquire("a", Range{0, 14}, batches, test.portion, time.UnixMilli(0)) {
 			got = append(got, g.First)
@@ -315,7 +316,7 @@ func TestAcquireSplitsRangesAtBatchBoundaries(t *testing.T) {
 
 func TestRetentionKeepsRecordsThatNeedDeadLetters(t *testing.T) {
 	stored := []state.Batch{{First: 1, Last: 1, State: archiving, DeliveryCount: 1}}
-	w := NewWindow(0, stored, Limits{DeliveriesMax: 5, InFlightMax: 10, DeadLetters: true})
+	w := NewWindow(0, stored, config.ShareLimits{DeliveriesMax: 5, InFlightMax: 10, DeadLetters: true})
 	w.TrimTo(20)
 	if _, ok := w.Next(); ok || w.Start() != 1 {
 		t.Errorf("got the window %v, want a full one that starts at 1", w)

@@ -21,17 +21,15 @@ const repairTag = 0x726570
 //
 // A receiver that does not support the tag treats the request as a consumer's fetch, which has no
 // effect on replication.
-func MarkRepair(req *kmsg.FetchRequest) { req.UnknownTags.Set(repairTag, nil) }
-
-// MarkRepairFrom is like MarkRepair, but requests the records from one of the logs that
-// ReplacedLogsOf has returned, or from the current log if replacedLog is empty. The receiver treats
-// missing offsets like damaged ones. It returns INCONSISTENT_TOPIC_ID instead of records that may
-// belong to another topic.
-func MarkRepairFrom(req *kmsg.FetchRequest, replacedLog string) {
+//
+// The request is for the records of one of the logs that ReplacedLogsOf has returned, or of the
+// current log if replacedLog is empty. The receiver treats missing offsets like damaged ones. It
+// returns INCONSISTENT_TOPIC_ID instead of records that may belong to another topic.
+func MarkRepair(req *kmsg.FetchRequest, replacedLog string) {
 	req.UnknownTags.Set(repairTag, []byte(replacedLog))
 }
 
-// RepairSourceOf returns the log that MarkRepairFrom has named.
+// RepairSourceOf returns the log that MarkRepair has named.
 func RepairSourceOf(req *kmsg.FetchRequest) string { return repairField(&req.UnknownTags) }
 
 // ReplacedLogsOf returns the names of the earlier logs of a partition that the sender has set aside.

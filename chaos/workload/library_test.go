@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bytes"
+	"math"
 	"testing"
 	"time"
 
@@ -45,7 +46,7 @@ func TestImitationRewritesOnlyTheBatch(t *testing.T) {
 				if batch.MaxTimestamp() != want || batch.PartitionLeaderEpoch() != 0 {
 					t.Errorf("%s: unexpected max timestamp %d or leader epoch %d", library, batch.MaxTimestamp(), batch.PartitionLeaderEpoch())
 				}
-				if _, err := batch.Inspect(1 << 20); (err != nil) != (again && library == chaos.KafkaPython) {
+				if _, err := batch.Inspect(1<<20, math.MaxInt32); (err != nil) != (again && library == chaos.KafkaPython) {
 					t.Errorf("%s, retry=%v: got error %v, want one only for a retry by kafka-python", library, again, err)
 				}
 			}

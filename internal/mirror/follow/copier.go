@@ -77,9 +77,6 @@ type Status struct {
 	Stopped bool
 }
 
-// CaughtUp reports whether the mirror was complete as of the source's last response.
-func (s *Status) CaughtUp() bool { return s.SourceEnd >= 0 && s.End >= s.SourceEnd }
-
 // Status describes all partitions, sorted by topic and index.
 func (c *Copier) Status() []Status {
 	c.mu.Lock()

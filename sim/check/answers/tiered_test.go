@@ -62,7 +62,7 @@ func TestOnlyARepairMayFindATieredOffsetOutOfRange(t *testing.T) {
 		req := kmsg.NewPtrFetchRequest()
 		req.Topics = []kmsg.FetchRequestTopic{{TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 3}}}}
 		if test.tagged {
-			wire.MarkRepairFrom(req, "")
+			wire.MarkRepair(req, "")
 		}
 		e := &requests.Exchange{Client: netsim.End{Host: test.client}}
 		c.offsets.onFetchRequest(e, req)
