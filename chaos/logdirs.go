@@ -13,11 +13,8 @@ type ReplicaMove struct {
 	Dir       int      `json:"dir"` // counted from 1
 }
 
-// The maximum numbers of log directories per node and of replica moves per plan.
-const (
-	dirsMax         = 8
-	replicaMovesMax = 100
-)
+// replicaMovesMax is the maximum number of replica moves per plan.
+const replicaMovesMax = 100
 
 // LogDirs returns a node's log directories, given the first, which also holds the metadata log.
 func (c *Cluster) LogDirs(first string) []string {

@@ -88,12 +88,6 @@ func (p *Plan) SweepDelay(topicDeleted bool) time.Duration {
 	return delay
 }
 
-// LimitsDownloads reports whether brokers have so few connections or so little cache that downloads
-// from a slow store queue up.
-func (p *Plan) LimitsDownloads() bool {
-	return p.Cluster.Config[readersKey] != "" || p.Cluster.Config[cacheKey] != ""
-}
-
 // RetainsLocally returns a tiered topic's local retention settings if a run can verify them.
 func (p *Plan) RetainsLocally(topic string) (limits Limits, ok bool) {
 	if !p.Uploads(topic) {

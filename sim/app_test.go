@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim/appbuild"
 	"odradek/sim/host"
@@ -62,7 +63,7 @@ func appPlan(args ...string) chaos.Plan {
 
 // firstFailing runs a plan with several seeds until one fails, because timing bugs do not show in
 // every run.
-func firstFailing(t *testing.T, options Options) (result *Result) {
+func firstFailing(t *testing.T, options Options) (result *result.Result) {
 	t.Helper()
 	for range 5 {
 		var err error

@@ -16,6 +16,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/apps/external"
 	"odradek/chaos/apps/findings"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim/host"
 )
@@ -52,7 +53,7 @@ func shopOptions(t *testing.T, service *host.Program) Options {
 
 // testExternalParts is a part of TestUnmodifiedProgram, which builds the program.
 func testExternalParts(t *testing.T, service *host.Program) {
-	simulate := func(options Options) (*Result, string) {
+	simulate := func(options Options) (*result.Result, string) {
 		var log bytes.Buffer
 		options.Log = &log
 		result, err := Run(options)

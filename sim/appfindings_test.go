@@ -7,6 +7,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/apps/findings"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 )
 
@@ -24,7 +25,7 @@ func pipelinePlan(guarantee chaos.Guarantee, arg string, schedule ...chaos.Fault
 }
 
 // testFindings is a part of TestUnmodifiedProgram, which builds the program.
-func testFindings(t *testing.T, simulate func(*testing.T, chaos.Plan) (*Result, string)) {
+func testFindings(t *testing.T, simulate func(*testing.T, chaos.Plan) (*result.Result, string)) {
 	isolate := func(node int) chaos.Fault {
 		return chaos.Fault{At: seconds(4), For: seconds(3), Kind: chaos.Isolate, Target: chaos.Node(node)}
 	}

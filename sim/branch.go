@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 
+	"odradek/chaos/result"
 	"odradek/sim/clock"
 )
 
@@ -35,7 +36,7 @@ func (r *run) startBranch() {
 }
 
 // detected is called with each violation when it is reported.
-func (r *run) detected(v Violation) {
+func (r *run) detected(v result.Violation) {
 	r.options.Recording.recordDetection(v.Kind, r.simulation.Now())
 	if v.Kind == r.options.StopOn {
 		r.Fail(errStopped)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/campaign"
 	"odradek/sim/coverage"
 	"odradek/sim/host"
@@ -36,19 +37,19 @@ type Campaign struct {
 	// Program.
 	Coverage *coverage.Campaign
 	// Shard, Known, Rerun and Done are documented in campaign.Campaign.
-	Shard Shard
-	Known []Record
+	Shard campaign.Shard
+	Known []campaign.Record
 	Rerun float64
-	Done  func(seed uint64, r *Result, err error) (goOn bool)
+	Done  func(seed uint64, r *result.Result, err error) (goOn bool)
 }
 
 // Run runs all seeds, or as many as it can until ctx is done, and counts the results.
-func (c *Campaign) Run(ctx context.Context) *Tally {
+func (c *Campaign) Run(ctx context.Context) *campaign.Tally {
 	all := campaign.Campaign{First: c.First, Last: c.Last, Jobs: c.Jobs, Simulate: c.simulate, Shard: c.Shard, Known: c.Known, Rerun: c.Rerun, Done: c.Done}
 	return all.Run(ctx)
 }
 
-func (c *Campaign) simulate(seed uint64, trace io.Writer) (*Result, error) {
+func (c *Campaign) simulate(seed uint64, trace io.Writer) (*result.Result, error) {
 	draw := c.Draw
 	switch {
 	case draw == nil && c.Older != nil:

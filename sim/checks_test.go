@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 )
 
@@ -36,10 +37,10 @@ func TestQuorumLogsAreCompared(t *testing.T) {
 	other.pass()
 	before := len(o.result.Violations)
 	o.brokers[1].SwapDisk(other.brokers[1].Disk())
-	if err := o.checks.Healed(o.simulation.Now(), &history.Table{}, ""); err != nil {
+	if err := o.checks.Settled(o.simulation.Now()); err != nil {
 		t.Fatal(err)
 	}
-	if found := o.result.Violations[before:]; !slices.ContainsFunc(found, func(v Violation) bool {
+	if found := o.result.Violations[before:]; !slices.ContainsFunc(found, func(v result.Violation) bool {
 		return v.Kind == "metadata-forks" && strings.Contains(v.Words, "differs between node-2 and node-1") && v.At >= time.Second
 	}) {
 		t.Errorf("got %v, want metadata-forks between node-2 and node-1", found)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim/host"
 )
 
@@ -63,7 +64,7 @@ func TestMemoryLimit(t *testing.T) {
 	if exits := o.exits("node-2"); n.Starved() == 0 || len(exits) == 0 || exits[0].how != "exited with code 2" {
 		t.Errorf("%d allocations failed and the exits are %v, want an exit with code 2 for lack of memory", n.Starved(), exits)
 	}
-	if slices.ContainsFunc(o.result.Violations, func(v Violation) bool { return v.Kind == "broker-died" }) {
+	if slices.ContainsFunc(o.result.Violations, func(v result.Violation) bool { return v.Kind == "broker-died" }) {
 		t.Errorf("got %v, want no broker-died violation", o.result.Violations)
 	}
 }

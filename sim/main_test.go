@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim/clock"
@@ -120,7 +121,7 @@ func (o *observed) at(s float64, look func()) {
 }
 
 // pass runs the simulation. It must pass, and each of its faults must affect a node.
-func (o *observed) pass() *Result {
+func (o *observed) pass() *result.Result {
 	o.t.Helper()
 	result := o.execute()
 	if result.Verdict != verdict.Pass {
@@ -136,7 +137,7 @@ func (o *observed) pass() *Result {
 	return result
 }
 
-func (o *observed) execute() *Result {
+func (o *observed) execute() *result.Result {
 	o.t.Helper()
 	result, err := o.run.execute()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/clients"
 	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim/guest"
@@ -25,7 +26,7 @@ func doomed() chaos.Plan {
 }
 
 // demand runs the simulation, which must fail with at least these kinds of violation.
-func (o *observed) demand(kinds ...string) *Result {
+func (o *observed) demand(kinds ...string) *result.Result {
 	o.t.Helper()
 	result := o.execute()
 	var words bytes.Buffer
@@ -79,12 +80,12 @@ func TestUnfinishedReadersFailTheRun(t *testing.T) {
 			n.Pause(time.Hour)
 		}
 	})
-	result := o.demand("no-progress")
-	if !slices.ContainsFunc(result.Violations, func(v Violation) bool { return strings.HasPrefix(v.Words, clients.FinalReaderName) }) {
-		t.Errorf("got %v, want a violation that names the final reader", result.Violations)
+	r := o.demand("no-progress")
+	if !slices.ContainsFunc(r.Violations, func(v result.Violation) bool { return strings.HasPrefix(v.Words, clients.FinalReaderName) }) {
+		t.Errorf("got %v, want a violation that names the final reader", r.Violations)
 	}
-	first := slices.IndexFunc(result.Violations, func(v Violation) bool { return v.Kind == "no-progress" })
-	if words := result.Violations[first].Words; !strings.Contains(words, "in workload.Produce (") || strings.Contains(words, "goroutines of node-") {
+	first := slices.IndexFunc(r.Violations, func(v result.Violation) bool { return v.Kind == "no-progress" })
+	if words := r.Violations[first].Words; !strings.Contains(words, "in workload.Produce (") || strings.Contains(words, "goroutines of node-") {
 		t.Errorf("violation is %s, want it to have the stacks of the producer, and of no broker", words)
 	}
 }
@@ -181,7 +182,7 @@ func TestIdleRunDoesNotPass(t *testing.T) {
 		plan := doomed()
 		plan.Phases.Read = 0
 		plan.Producers[0].Acks = c.acks
-		r := &run{plan: plan, result: Result{Acked: c.acked}, progress: progress{Progress: parts.Progress{TopicsCreated: c.made}}}
+		r := &run{plan: plan, result: result.Result{Acked: c.acked}, progress: progress{Progress: parts.Progress{TopicsCreated: c.made}}}
 		if got := r.inconclusive(&c.table); !slices.Equal(got, c.words) {
 			t.Errorf("%s: got the unexpected reasons %q", c.name, got)
 		}

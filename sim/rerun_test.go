@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/sim/campaign"
 	"odradek/sim/clock"
 )
@@ -21,13 +22,13 @@ func TestRerunDetectsNondeterminism(t *testing.T) {
 	const loose = 2 * time.Second // no node is down yet
 	var runs atomic.Int64
 	c := &campaign.Campaign{First: 1, Last: 1, Jobs: 1, Rerun: 1}
-	c.Done = func(_ uint64, _ *Result, err error) bool {
+	c.Done = func(_ uint64, _ *result.Result, err error) bool {
 		if err != nil {
 			t.Error(err)
 		}
 		return true
 	}
-	c.Simulate = func(_ uint64, trace io.Writer) (*Result, error) {
+	c.Simulate = func(_ uint64, trace io.Writer) (*result.Result, error) {
 		r, err := newRun(Options{Plan: smallPlan(), Program: program(t), Trace: trace})
 		if err != nil {
 			return nil, err
@@ -46,7 +47,7 @@ func TestRerunDetectsNondeterminism(t *testing.T) {
 		t.Errorf("the first difference is not at %s s: %s", moment, tally.Differ[0])
 	}
 
-	c.Simulate = func(_ uint64, trace io.Writer) (*Result, error) {
+	c.Simulate = func(_ uint64, trace io.Writer) (*result.Result, error) {
 		return Run(Options{Plan: smallPlan(), Program: program(t), Trace: trace})
 	}
 	if tally := c.Run(t.Context()); tally.Reran != 1 || len(tally.Differ) != 0 {

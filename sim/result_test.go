@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 )
 
 // A campaign runs each seed once, stops on request, and has the same tally for any number of jobs.
@@ -16,7 +17,7 @@ func TestCampaign(t *testing.T) {
 	}
 	c := &Campaign{First: 3, Last: 5, For: chaos.RunMin, Jobs: 2, Program: program(t)}
 	var seeds []uint64
-	c.Done = func(seed uint64, _ *Result, err error) bool {
+	c.Done = func(seed uint64, _ *result.Result, err error) bool {
 		if err != nil {
 			t.Error(err)
 		}
@@ -28,7 +29,7 @@ func TestCampaign(t *testing.T) {
 	if !slices.Equal(seeds, []uint64{3, 4, 5}) || tally.Passed != 3 || tally.Virtual < 3*chaos.RunMin {
 		t.Errorf("ran seeds %v with the tally %s, virtual time %v and violations %v, want seeds 3 to 5 to pass", seeds, tally.Line(), tally.Virtual, tally.ByKind)
 	}
-	c.Last, c.Jobs, c.Done = 1<<40, 1, func(uint64, *Result, error) bool { return false }
+	c.Last, c.Jobs, c.Done = 1<<40, 1, func(uint64, *result.Result, error) bool { return false }
 	if tally := c.Run(t.Context()); tally.Seeds() > 2 {
 		t.Errorf("the tally after the stop is %s, want at most 2 seeds", tally.Line())
 	}

@@ -28,6 +28,14 @@ import (
 	"odradek/sim/requests"
 )
 
+// External holds the parts of a services file that plans do not store: an embedded Config, a
+// NewRegistry and a Serde.
+type External = app.External
+
+// A RegistryFactory returns the schema registry of a run, which must be deterministic and must not
+// block.
+type RegistryFactory = app.RegistryFactory
+
 // Options specifies what to run and where to write the output. Every writer may be nil.
 type Options struct {
 	Plan    chaos.Plan
@@ -78,7 +86,7 @@ type run struct {
 	runner     *chaos.Runner
 	next       *clock.Event // the next step of the plan's faults
 	elections  elections
-	result     Result
+	result     result.Result
 	history    bytes.Buffer
 	tasks      tasks
 	progress   progress
@@ -126,7 +134,7 @@ func (r *run) eachPart(hook func(parts.Part) func() error) error {
 }
 
 // Run runs a simulation and checks it. Errors wrap ErrHarness.
-func Run(options Options) (*Result, error) {
+func Run(options Options) (*result.Result, error) {
 	r, err := newRun(options)
 	if err != nil {
 		return nil, err
@@ -146,7 +154,7 @@ func newRun(options Options) (*run, error) {
 	r.offices, r.copies = check.NewOffices(&r.plan, r), check.NewCopies(r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
 	r.settling.tracker = oracle.Tracker{StallMax: oracle.StallMax, Tight: oracle.Tight(&r.plan)}
-	r.result = Result{Seed: r.plan.Seed, Plan: options.Plan}
+	r.result = result.Result{Seed: r.plan.Seed, Plan: options.Plan}
 	if err := r.build(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHarness, err)
 	}
@@ -154,7 +162,7 @@ func newRun(options Options) (*run, error) {
 }
 
 // execute runs the simulation and checks the result.
-func (r *run) execute() (*Result, error) {
+func (r *run) execute() (*result.Result, error) {
 	began := time.Now() //wall: only for Result.Wall
 	err := r.runPhases()
 	r.result.Hash, r.result.Calls = r.simulation.Hash(), r.simulation.Calls()
@@ -337,7 +345,7 @@ func (r *run) heal() {
 }
 
 // Violate implements check.Reporter.
-func (r *run) Violate(v Violation) {
+func (r *run) Violate(v result.Violation) {
 	v.Words += r.stuckStacks(v)
 	r.result.Violations = append(r.result.Violations, v)
 	r.detected(v)
@@ -345,7 +353,7 @@ func (r *run) Violate(v Violation) {
 
 // violate reports a violation at the current time.
 func (r *run) violate(kind, words string) {
-	r.Violate(Violation{Kind: kind, At: time.Duration(r.simulation.Now()), Words: words})
+	r.Violate(result.Violation{Kind: kind, At: time.Duration(r.simulation.Now()), Words: words})
 }
 
 // checkResult checks the history and the final state of the brokers.

@@ -9,10 +9,11 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/clients"
+	"odradek/chaos/result"
 )
 
 // A simulator runs a plan in which every service is testdata/service, and returns the run's log.
-type simulator func(*testing.T, chaos.Plan) (*Result, string)
+type simulator func(*testing.T, chaos.Plan) (*result.Result, string)
 
 // servicesPlan has one broker, and no faults other than the app's. The services are given as NAME
 // ARGUMENT…, once for each instance.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/chaos/result"
 	"odradek/sim/goroutines"
 	"odradek/sim/host"
 	"odradek/sim/internal/parts"
@@ -18,7 +19,7 @@ const dumpsMax = 3
 
 // stuckStacks returns the goroutine stacks of the processes that a violation reports as stuck, on
 // new indented lines. The stacks of a machine are included only once per run.
-func (r *run) stuckStacks(v Violation) string {
+func (r *run) stuckStacks(v result.Violation) string {
 	var lines []string
 	for _, n := range r.stuckMachines(v) {
 		if !n.Running() || len(r.dumped) == dumpsMax || slices.Contains(r.dumped, n) {
@@ -39,7 +40,7 @@ func (r *run) stuckStacks(v Violation) string {
 }
 
 // stuckMachines returns the machines on which a violation's process may be stuck.
-func (r *run) stuckMachines(v Violation) []*host.Node {
+func (r *run) stuckMachines(v result.Violation) []*host.Node {
 	if !slices.Contains(stuckKinds, v.Kind) {
 		return nil
 	}

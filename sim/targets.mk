@@ -13,8 +13,6 @@ regression-pairs: bin/go.work ## verify that each stored plan fails with the mut
 safeguards: bin/go.work ## compare availability with demotion on and off: SEED=1, or NEW=5 for that many seeds from a random start
 	$(GO_TEST) -count=1 -v -run '^TestSafeguardsCostNoAvailability$$' ./sim -safeguards-seed $(if $(NEW),0,$(SEED)) -safeguards-rounds $(or $(NEW),1)
 
-found: regressions ## deprecated name of make regressions
-
 mutants: build ## inject known bugs into the broker and report which seeds find them: ONLY=name,… SEEDS=1..300 PUBLISH=file.md RESULTS=file; or random bugs: SAMPLE=60 SEED=1 CLASSES=file
 	@bin/odradek mutants $(if $(SAMPLE),--random $(SAMPLE) --seed $(SEED)) $(if $(CLASSES),--classes $(CLASSES)) $(if $(ONLY),--only $(ONLY)) $(if $(filter command line environment,$(origin SEEDS)),--seeds $(SEEDS)) $(if $(PUBLISH),--publish $(PUBLISH)) $(if $(RESULTS),--results $(RESULTS))
 

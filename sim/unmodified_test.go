@@ -15,6 +15,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim/appbuild"
 	"odradek/sim/clock"
@@ -61,7 +62,7 @@ func TestUnmodifiedProgram(t *testing.T) {
 	service, err := LoadProgram(t.Context(), name)
 	testutil.Must(t, err)
 	defer service.Close()
-	simulate := func(t *testing.T, plan chaos.Plan) (*Result, string) {
+	simulate := func(t *testing.T, plan chaos.Plan) (*result.Result, string) {
 		var log bytes.Buffer
 		result, err := Run(Options{Plan: plan, Program: program(t), App: service, Log: &log})
 		testutil.Must(t, err)

@@ -33,7 +33,7 @@ import (
 
 // AppOptions configure a run of a user's programs.
 type AppOptions struct {
-	Plan     chaos.Plan // must have an app; see [Programs.Playable]
+	Plan     chaos.Plan // must have an app; see [AppOptions.Playable]
 	Programs Programs
 	Broker   string // the broker's program, run as `BROKER serve …`
 	Dir      string // an empty directory for the data and logs of nodes and instances

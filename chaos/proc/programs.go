@@ -52,9 +52,6 @@ func (p Programs) usesRegistry(app *chaos.App, c external.Config) bool {
 	return len(c.Schemas) > 0 || slices.Contains(p.addressed(app, c), external.Registry) && !c.HasAddress(app, external.Registry)
 }
 
-// Check is [AppOptions.Check] for an app that has only services.
-func (p Programs) Check(app *chaos.App) error { return p.check(app, external.Config{}) }
-
 var errNoPort = errors.New("its address is used, so set the key port to the port on which the image listens")
 
 func (p Programs) check(app *chaos.App, c external.Config) error {
@@ -183,13 +180,8 @@ func withTempDir(s chaos.Service, dir string) chaos.Service {
 	return s
 }
 
-// Playable returns the plan of an app with only the faults that real processes support, and a
-// sentence for each kind of change.
-func (p Programs) Playable(plan chaos.Plan) (chaos.Plan, []string) {
-	return (&AppOptions{Plan: plan, Programs: p}).Playable()
-}
-
-// Playable is [Programs.Playable] for the options' plan, with the addresses that External adds.
+// Playable returns the options' plan with only the faults that real processes support, and with the
+// addresses that External adds. It also returns a sentence for each kind of change.
 func (o *AppOptions) Playable() (_ chaos.Plan, changes []string) {
 	note := func(count int, text string) {
 		if count > 0 {

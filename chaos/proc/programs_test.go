@@ -61,7 +61,7 @@ func TestFaultsBetweenInstancesNeedARelay(t *testing.T) {
 			{Instance: "a-1", Peer: "a-2"}, {Instance: "a-1", Peer: "b"}, {Instance: "b-1", Peer: "a-2"}, {Instance: "a-1", Peer: chaos.PeerBrokers},
 		},
 	}
-	plan, changes := Programs{}.Playable(chaos.Plan{App: app})
+	plan, changes := (&AppOptions{Plan: chaos.Plan{App: app}}).Playable()
 	if !slices.Equal(plan.App.NetworkFaults, app.NetworkFaults[1:]) || len(changes) != 1 {
 		t.Errorf("kept %v and stated %q, want all faults but the first, and one change", plan.App.NetworkFaults, changes)
 	}

@@ -7,9 +7,6 @@ import (
 	"odradek/chaos"
 )
 
-// A Probe is a rare state of the broker that simulations report.
-type Probe = chaos.Probe
-
 // RequiredSeeds is the smallest campaign that fails if it didn't reach a required probe.
 const RequiredSeeds = 200
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,22 +16,12 @@ import (
 	"odradek/chaos"
 )
 
-// ProduceInputs produces the input records of an app, each input spread evenly from now until the
-// time last. Every record is written exactly once, and each partition receives its records in order.
-// Keys are hashed to partitions as in Kafka's Java client.
+// ProducePacedInputs produces the input records of an app at a pace that await sets, as [Pace.Await]
+// does. Every record is written exactly once, and each partition receives its records in order. Keys
+// are hashed to partitions as in Kafka's Java client.
 //
 // It retries until ctx is done, and returns nil when all records have been acknowledged. It does not
 // use p.History. topics must include the topics of all inputs.
-func ProduceInputs(ctx context.Context, p *Process, inputs []chaos.Input, topics []chaos.AppTopic, last time.Time) error {
-	start := time.Now()
-	length := float64(max(last.Sub(start), 0))
-	return ProducePacedInputs(ctx, p, inputs, topics, func(ctx context.Context, position float64) float64 {
-		pause.For(ctx, max(time.Duration(position*length)-time.Since(start), 0))
-		return float64(time.Since(start)+1) / max(length, 1)
-	})
-}
-
-// ProducePacedInputs is ProduceInputs at a pace that await sets, as [Pace.Await] does.
 func ProducePacedInputs(ctx context.Context, p *Process, inputs []chaos.Input, topics []chaos.AppTopic, await func(context.Context, float64) float64) error {
 	client, err := p.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(chaos.InputRecordsMax))

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/pause"
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
 	"odradek/chaos/workload"
@@ -33,6 +34,15 @@ func (c forgetful) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// evenPace spreads the records of each input evenly over length, starting now.
+func evenPace(length time.Duration) func(context.Context, float64) float64 {
+	start := time.Now()
+	return func(ctx context.Context, position float64) float64 {
+		pause.For(ctx, max(time.Duration(position*float64(length))-time.Since(start), 0))
+		return float64(time.Since(start)+1) / float64(max(length, 1))
+	}
+}
+
 func TestInputsArriveOnceAndInOrderDespiteLostResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count, length = 60, 12 * time.Second
@@ -51,7 +61,7 @@ func TestInputsArriveOnceAndInOrderDespiteLostResponses(t *testing.T) {
 			return forgetful{conn, time.Now()}, err
 		}
 		inputs := []chaos.Input{{Topic: "orders", Count: count, Key: "order-{n}", Value: "{n} created"}, {Topic: "orders", Count: count, Key: "order-{n}", ValueBase64: "/wA=", Headers: map[string]string{"event": "paid-{n}"}}}
-		testutil.Must(t, workload.ProduceInputs(ctx, input, inputs, topics, start.Add(length)))
+		testutil.Must(t, workload.ProducePacedInputs(ctx, input, inputs, topics, evenPace(length)))
 
 		reader, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.Dialer(healthy.Dial), kgo.ConsumeTopics("orders"))
 		testutil.Must(t, err)
@@ -80,7 +90,7 @@ func TestInputsArriveOnceAndInOrderDespiteLostResponses(t *testing.T) {
 		}
 
 		large := []chaos.Input{{Topic: "small", Count: 1, Value: strings.Repeat("x", 1000)}}
-		if err := workload.ProduceInputs(ctx, healthy, large, topics, start); !errors.Is(err, kerr.MessageTooLarge) || ctx.Err() != nil {
+		if err := workload.ProducePacedInputs(ctx, healthy, large, topics, evenPace(0)); !errors.Is(err, kerr.MessageTooLarge) || ctx.Err() != nil {
 			t.Errorf("got the error %v, want MESSAGE_TOO_LARGE without retries", err)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
-	"odradek/chaos/workload"
+	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"
 )
@@ -54,13 +54,13 @@ func TestReportsLongPollThatMissesARecord(t *testing.T) {
 		{"it is before what the poll waits for", acked(t, 2, 10, read("waiter-1.1", 9, 14, 3, 3)), false},
 		{"another reader", acked(t, 3, 10, read("consumer-1", 9, 14, 3, 3)), false},
 	} {
-		if found := workload.Late(&plan, c.table); (found != nil) != c.found {
+		if found := oracle.Details(oracle.LatePolls(&plan, c.table)); (found != nil) != c.found {
 			t.Errorf("%s: got %q, want a violation: %v", c.name, found, c.found)
 		}
 	}
 }
 
-func TestStarvedFindsReadersWithoutProgress(t *testing.T) {
+func TestConsumersThatHaveNotCaughtUpArePending(t *testing.T) {
 	plan := healing()
 	others := []history.ReadStep{read("waiter-1.1", 1, 2, 0, 4)}
 	for _, c := range []struct {
@@ -69,19 +69,19 @@ func TestStarvedFindsReadersWithoutProgress(t *testing.T) {
 		words string
 	}{
 		{"read", acked(t, 3, 1, append(others, read("consumer-1", 1, 2, 0, 4))...), ""},
-		{"still reading", acked(t, 3, 1, append(others, read("consumer-1", 6, 7, 0, 2))...), ""},
+		{"still reading", acked(t, 3, 1, append(others, read("consumer-1", 6, 7, 0, 2))...), "consumer-1 read t-0 up to offset 2"},
 		{"stuck", acked(t, 3, 1, append(others, read("consumer-1", 1, 2, 0, 2), read("consumer-1", 6, 7, 2, 2))...), "consumer-1 read t-0 up to offset 2"},
 		{"acknowledged as the consumer stopped", acked(t, 3, 14, others...), ""},
 		{"a waiter", acked(t, 3, 1, read("consumer-1", 1, 2, 0, 4)), "waiter-1.1 read t-0 up to offset 0"},
 	} {
-		found := strings.Join(workload.Starved(&plan, c.table), "; ")
+		found := strings.Join(oracle.Details(oracle.FinalReading(&plan, c.table).PendingConsumers()), "; ")
 		if (found == "") != (c.words == "") || !strings.Contains(found, c.words) {
 			t.Errorf("%s: got %q, want %q", c.name, found, c.words)
 		}
 	}
 }
 
-func TestStarvedRequiresARecordThatWasNotDeleted(t *testing.T) {
+func TestPendingConsumerRequiresARecordThatWasNotDeleted(t *testing.T) {
 	plan := healing()
 	plan.Side.Waiters = nil
 	for _, c := range []struct {
@@ -102,7 +102,7 @@ func TestStarvedRequiresARecordThatWasNotDeleted(t *testing.T) {
 		table.Sends[0].Done, table.Sends[1].Done = at(3), at(c.laterDone)
 		table.Reads = []history.ReadStep{read("consumer-1", 1, 2, 0, 3)}
 		table.Ends = []history.OffsetsOp{{Partition: history.Partition{Topic: "t"}, Done: at(15), Start: c.start, End: 5}}
-		if found := workload.Starved(&plan, table); (found != nil) != c.want {
+		if found := oracle.Details(oracle.FinalReading(&plan, table).PendingConsumers()); (found != nil) != c.want {
 			t.Errorf("%s: got %q, want a violation: %v", c.name, found, c.want)
 		}
 	}

@@ -8,16 +8,16 @@ import (
 	"testing"
 
 	"odradek/cmd/internal/cli/clitest"
-	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 // Two shards are merged, and a results file of another campaign is rejected.
 func TestResultsFilesAreMerged(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, guest string, lines ...any) string {
-		text := sim.AppendResult(nil, sim.ResultsHeader{Version: sim.ResultsVersion, Guest: guest, For: "1m0s"})
+		text := campaign.AppendResult(nil, campaign.ResultsHeader{Version: campaign.ResultsVersion, Guest: guest, For: "1m0s"})
 		for _, line := range lines {
-			text = sim.AppendResult(text, line)
+			text = campaign.AppendResult(text, line)
 		}
 		name = filepath.Join(dir, name)
 		if err := os.WriteFile(name, text, 0o644); err != nil {
@@ -25,9 +25,9 @@ func TestResultsFilesAreMerged(t *testing.T) {
 		}
 		return name
 	}
-	a := write("a", "g", sim.Record{Seed: 1, Verdict: "pass", Hash: "1"})
-	b := write("b", "g", sim.Record{Seed: 2, Verdict: "fail", Kinds: []string{"lost-write"}})
-	rerun := write("again", "g", sim.Record{Seed: 1, Verdict: "pass", Hash: "2"})
+	a := write("a", "g", campaign.Record{Seed: 1, Verdict: "pass", Hash: "1"})
+	b := write("b", "g", campaign.Record{Seed: 2, Verdict: "fail", Kinds: []string{"lost-write"}})
+	rerun := write("again", "g", campaign.Record{Seed: 1, Verdict: "pass", Hash: "2"})
 	other := write("other", "h")
 	r := odradek(t, "", "sim", "--merge", a+","+b)
 	if r.code != 1 || !strings.HasPrefix(r.lastLine(), "seeds=2 passed=1 failed=1 ") || !strings.Contains(r.stdout, "lost-write: 1 seed") {
@@ -53,12 +53,10 @@ func TestResultsFileInAnyEncoding(t *testing.T) {
 }
 
 func TestADistributedCampaignNeedsSeeds(t *testing.T) {
-	for _, flag := range []string{"--distribute", "--crew"} { // the second is its former name
-		if r := odradek(t, "", "sim", flag, "campaign"); r.code == 0 || !strings.Contains(r.stderr, "needs --seeds") {
-			t.Errorf("%s: got %+v, want a failure and %q", flag, r, "needs --seeds")
-		}
-		if r := odradek(t, "", "sim", flag, "campaign", "--seeds", "1..2", "--shard", "0/2"); r.code != 2 || !strings.Contains(r.stderr, "shard") {
-			t.Errorf("%s: got %+v, want exit code 2 and %q", flag, r, "shard")
-		}
+	if r := odradek(t, "", "sim", "--distribute", "campaign"); r.code == 0 || !strings.Contains(r.stderr, "needs --seeds") {
+		t.Errorf("got %+v, want a failure and %q", r, "needs --seeds")
+	}
+	if r := odradek(t, "", "sim", "--distribute", "campaign", "--seeds", "1..2", "--shard", "0/2"); r.code != 2 || !strings.Contains(r.stderr, "shard") {
+		t.Errorf("got %+v, want exit code 2 and %q", r, "shard")
 	}
 }

@@ -56,18 +56,6 @@ func (r *Rights) Take(line []byte) error {
 	return nil
 }
 
-// Unproved returns the reason why the run did not exercise the plan's ACLs, or "" if it did or the
-// plan has none.
-func (r *Rights) Unproved() string {
-	answered := func(allowed bool) bool {
-		return slices.ContainsFunc(r.decisions, func(a workload.RightsEvent) bool { return a.Allowed == allowed })
-	}
-	if len(r.plan.Rights) > 0 && !answered(true) && !answered(false) {
-		return "the unprivileged user received no authorization decision"
-	}
-	return ""
-}
-
 // presence records whether an ACL is known to exist.
 type presence int8
 

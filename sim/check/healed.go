@@ -8,7 +8,6 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/oracle"
-	"odradek/chaos/workload"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
 )
@@ -87,23 +86,4 @@ func (c *Cluster) Settled(now clock.Time) error {
 	c.View.checkVanished(now)
 	c.checkTiers(now)
 	return errors.Join(c.checkQuorum(now), c.compareReplicas(), c.checkMirrors(now), c.checkPlacement())
-}
-
-// Healed checks a cluster that gets no more time: it reports all pending work as violations, and then
-// calls Settled. stuck describes why the clients have not finished, and is empty if they have.
-func (c *Cluster) Healed(now clock.Time, table *history.Table, stuck string) error {
-	if stuck != "" {
-		c.violate(now, "no-progress", stuck)
-	}
-	for _, detail := range workload.Undone(c.Plan, table) {
-		c.violate(now, "group-stuck", detail)
-	}
-	for _, detail := range workload.Starved(c.Plan, table) {
-		c.violate(now, "reader-stuck", detail)
-	}
-	storage, err := c.PendingStorage(now, c.Plan.Phases.FaultsEnd().D(), table)
-	for _, item := range slices.Concat(oracle.Overdue(c.Plan, table), c.PendingMetadata(), c.PendingMirrors(table), storage) {
-		c.violate(now, item.Check, item.Detail)
-	}
-	return errors.Join(err, c.Settled(now))
 }

@@ -32,7 +32,6 @@ type View struct {
 	lastReport map[string]clock.Time    // the time of each node's latest report
 	last       map[nodeKey]processEpoch // the partition epoch that a node reported last
 	processes  map[string]int           // how many of a node's processes have started serving
-	restarted  map[string]clock.Time    // when a node restarted after a crash, until it is ready
 	learned    map[nodeKey]nodeReport   // a node's first report of its latest leader epoch
 	skipped    map[nodeKey]int32        // the partition epoch at which a node last skipped a leader epoch
 	reporters  []string                 // the nodes that have reported a partition, in the order of their first report
@@ -94,7 +93,6 @@ func NewView(nodes int, report Reporter) *View {
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		everInSync: map[history.Partition][]int32{},
 		rollback:   rollback{current: map[string]*nodeState{}},
-		restarted:  map[string]clock.Time{},
 		skipped:    map[nodeKey]int32{},
 		reads:      map[string]readBalance{},
 		settings:   map[string]guest.Line{},
@@ -127,7 +125,6 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	case guest.EventServing:
 		if v.processes[node] > 0 && !v.cleanlyStopped[node] {
 			v.crashed = append(v.crashed, node)
-			v.restarted[node] = at
 		}
 		if before, lost := v.lost[node]; lost && before == v.processes[node] {
 			v.returned[node] = at
@@ -136,7 +133,6 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 		delete(v.cleanlyStopped, node)
 	case guest.EventReady:
 		v.checkEligible(node, at)
-		delete(v.restarted, node)
 	case guest.EventStopped:
 		v.Stopped(node)
 	case guest.EventController:
@@ -329,12 +325,6 @@ func (v *View) KnowsItLeads(node, topic string, index int, since clock.Time) boo
 
 // Heard returns the time of a node's latest report.
 func (v *View) Heard(node string) clock.Time { return v.lastReport[node] }
-
-// Restarting returns when a node restarted after a crash. ok is false once the node is ready.
-func (v *View) Restarting(node string) (since clock.Time, ok bool) {
-	since, ok = v.restarted[node]
-	return since, ok
-}
 
 // Replicas returns a partition's sorted replicas, as they will be after any reassignment in
 // progress, and the time at which its latest change was reported.

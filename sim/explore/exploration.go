@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/host"
@@ -17,9 +18,9 @@ type Exploration struct {
 	Universes int // maximum number of simulations
 	Jobs      int // simulations at a time
 	Program   *host.Program
-	Run       func(sim.Options) (*sim.Result, error) // sim.Run, when nil
+	Run       func(sim.Options) (*result.Result, error) // sim.Run, when nil
 	// Simulate, if not nil, replaces Program and Run. It returns a plan's result and its [Summary].
-	Simulate func(chaos.Plan) (*sim.Result, []string, error)
+	Simulate func(chaos.Plan) (*result.Result, []string, error)
 	// Done is called with each outcome in simulation order, one call at a time. If it returns
 	// false, the exploration stops.
 	Done func(Outcome) (proceed bool)
@@ -28,9 +29,9 @@ type Exploration struct {
 // An Outcome is the result of a simulation.
 type Outcome struct {
 	Universe Universe
-	Result   *sim.Result // nil if the simulation could not be completed
-	Err      error       // why it could not be completed
-	News     []string    // features that no earlier simulation had
+	Result   *result.Result // nil if the simulation could not be completed
+	Err      error          // why it could not be completed
+	News     []string       // features that no earlier simulation had
 	summary  []string
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/guest"
@@ -19,7 +20,7 @@ import (
 
 // world replaces sim.Run: a simulation reaches one probe for each kind of fault in its schedule,
 // and fails if it has two particular kinds.
-func world(o sim.Options) (*sim.Result, error) {
+func world(o sim.Options) (*result.Result, error) {
 	kinds := map[chaos.Kind]bool{}
 	for _, f := range o.Plan.Schedule {
 		if !kinds[f.Kind] {
@@ -30,7 +31,7 @@ func world(o sim.Options) (*sim.Result, error) {
 	if o.Plan.Seed == 5 {
 		return nil, errors.New("no outcome")
 	}
-	r := &sim.Result{Seed: o.Plan.Seed, Plan: o.Plan, Verdict: verdict.Pass}
+	r := &result.Result{Seed: o.Plan.Seed, Plan: o.Plan, Verdict: verdict.Pass}
 	if kinds[chaos.OldDisk] && kinds[chaos.Ring] {
 		r.Verdict = verdict.Fail
 	}
@@ -86,7 +87,7 @@ func TestExplorationIsDeterministic(t *testing.T) {
 func TestExplorationEnds(t *testing.T) {
 	runs := 0
 	x := Exploration{First: 1, Draw: chaos.Draw, Universes: 60, Jobs: 1}
-	x.Run = func(o sim.Options) (*sim.Result, error) { runs++; return world(o) }
+	x.Run = func(o sim.Options) (*result.Result, error) { runs++; return world(o) }
 	x.Done = func(o Outcome) bool { return o.Universe.Number < 11 }
 	x.Explore(context.Background())
 	if runs != 11 {
@@ -107,7 +108,7 @@ func TestOutcomesAreInOrder(t *testing.T) {
 	cond := sync.NewCond(&mu)
 	var order []int
 	x := Exploration{First: 1, Draw: chaos.Draw, Universes: 4, Jobs: 2, Done: func(o Outcome) bool { order = append(order, o.Universe.Number); return true }}
-	x.Run = func(o sim.Options) (*sim.Result, error) {
+	x.Run = func(o sim.Options) (*result.Result, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		for o.Plan.Seed == 1 && !ended[2] { // the second ends before the first

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/sim"
 )
 
@@ -26,7 +27,7 @@ import (
 // Counts are rounded to powers of four, and log lines are not counted; otherwise hardly any two
 // simulations would be alike. Features are not combined any further, because most pairs are
 // unrelated, and every simulation would have some new pair.
-func Summary(result *sim.Result, seen *sim.Recording) []string {
+func Summary(result *result.Result, seen *sim.Recording) []string {
 	f := features{}
 	f.probes(&result.Plan, seen)
 	f.logs(seen.Lines)

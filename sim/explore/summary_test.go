@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"
 	"odradek/sim"
@@ -17,7 +18,7 @@ import (
 func seconds(s float64) chaos.Duration { return chaos.Duration(s * float64(time.Second)) }
 
 // simulation is a handmade run: a leader is isolated, and its successor dies with sends in flight.
-func universe(t *testing.T) (*sim.Result, *sim.Recording) {
+func universe(t *testing.T) (*result.Result, *sim.Recording) {
 	isolate := chaos.Fault{At: seconds(2), For: seconds(2), Kind: chaos.Isolate, Target: chaos.LeaderOf("t", 0)}
 	crash := chaos.Fault{At: seconds(5), For: seconds(1), Kind: chaos.Crash, Target: chaos.Node(2)}
 	missed := chaos.Fault{At: seconds(4.5), For: seconds(1), Kind: chaos.Pause, Target: chaos.ActiveController}
@@ -63,7 +64,7 @@ func universe(t *testing.T) (*sim.Result, *sim.Recording) {
 		{Who: "producer-1", Text: `level=INFO msg=hello`}, {Who: "node-2", Text: "goroutine 1 [running]:"},
 	}
 	seen.Lives = []sim.Life{{Node: "node-2", Ended: true, End: "crashed"}, {Node: "node-3", Ended: true, End: "faulted: at 0xab"}, {Node: "node-1"}, {Node: "setup", Ended: true, End: "exited with code 0"}}
-	return &sim.Result{Plan: plan}, seen
+	return &result.Result{Plan: plan}, seen
 }
 
 func TestSummary(t *testing.T) {
@@ -97,7 +98,7 @@ func TestSummary(t *testing.T) {
 
 // Data that a simulation lacks because it ended early is left out.
 func TestSummaryOfIncompleteRun(t *testing.T) {
-	if got := Summary(&sim.Result{}, &sim.Recording{}); len(got) != 0 {
+	if got := Summary(&result.Result{}, &sim.Recording{}); len(got) != 0 {
 		t.Errorf("got features %q, want none", got)
 	}
 }

@@ -111,9 +111,6 @@ type Simulation struct {
 	hung  atomic.Bool   // set by the watchdog to end the guest at its next host call
 }
 
-// Universe is the former name of Simulation.
-type Universe = Simulation
-
 // New returns a simulation without nodes.
 func New(config Config) *Simulation {
 	sim := &Simulation{config: config, trace: trace.New(opNames()), limit: math.MaxInt64}

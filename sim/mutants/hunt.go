@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/chaos/scenarios"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
@@ -165,7 +166,7 @@ func (h *Hunt) draw(ctx context.Context, v *variant, score *Score) {
 			continue
 		}
 		plan := h.plan(key)
-		var result *sim.Result
+		var result *result.Result
 		o, err := v.run(ctx, simulationRequest{Mutant: v.number, Plan: &plan}, baseline)
 		if err == nil {
 			result = o.Result
@@ -184,7 +185,7 @@ func (h *Hunt) explore(ctx context.Context, v *variant, score *Score) {
 	x := explore.Exploration{
 		Draw:  func(seed uint64) chaos.Plan { return chaos.DrawUnfocused(seed, cmp.Or(h.For, chaos.RunDefault)) },
 		First: h.First, Universes: h.simulationCount(), Jobs: max(1, h.Jobs/len(h.Mutants)),
-		Simulate: func(plan chaos.Plan) (*sim.Result, []string, error) {
+		Simulate: func(plan chaos.Plan) (*result.Result, []string, error) {
 			o, err := v.run(ctx, simulationRequest{Mutant: v.number, Plan: &plan, Features: true}, nil)
 			if err != nil {
 				return nil, nil, err
@@ -201,7 +202,7 @@ func (h *Hunt) explore(ctx context.Context, v *variant, score *Score) {
 
 // record adds the result of a simulation. A find is discarded if the same plan also fails without
 // the mutant, according to baseline or else to a run with h.Sound.
-func (h *Hunt) record(score *Score, seed uint64, result *sim.Result, err error, baseline *sim.Result) {
+func (h *Hunt) record(score *Score, seed uint64, result *result.Result, err error, baseline *result.Result) {
 	score.record(seed, result, err)
 	if !score.Found {
 		return

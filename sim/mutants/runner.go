@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/explore"
@@ -50,7 +51,7 @@ type planResult struct {
 	Features []string        // see explore.Summary; only on request
 }
 
-func planResultOf(result *sim.Result, seen *sim.Recording) *planResult {
+func planResultOf(result *result.Result, seen *sim.Recording) *planResult {
 	p := &planResult{Verdict: result.Verdict, Kinds: result.Kinds(), Virtual: result.Virtual, Changed: result.Changed}
 	if seen != nil {
 		p.Features = explore.Summary(result, seen)
@@ -60,9 +61,9 @@ func planResultOf(result *sim.Result, seen *sim.Recording) *planResult {
 
 // outcome is a completed simulation of a hunt.
 type outcome struct {
-	*sim.Result // has only the plan, the hash, and what planResult has
-	features    []string
-	cpu         time.Duration // 0 if it was not measured
+	*result.Result // has only the plan, the hash, and what planResult has
+	features       []string
+	cpu            time.Duration // 0 if it was not measured
 }
 
 // run simulates the plan of a request. baseline is the same plan's outcome without a mutant, or
@@ -85,10 +86,10 @@ func (r runner) run(ctx context.Context, request simulationRequest, baseline *ou
 	return &outcome{got.Plan.result(*request.Plan, got.Hash), got.Plan.Features, got.CPU}, nil
 }
 
-func (p *planResult) result(plan chaos.Plan, hash uint64) *sim.Result {
-	result := &sim.Result{Seed: plan.Seed, Plan: plan, Hash: hash, Verdict: p.Verdict, Virtual: p.Virtual, Changed: p.Changed}
+func (p *planResult) result(plan chaos.Plan, hash uint64) *result.Result {
+	r := &result.Result{Seed: plan.Seed, Plan: plan, Hash: hash, Verdict: p.Verdict, Virtual: p.Virtual, Changed: p.Changed}
 	for _, kind := range p.Kinds {
-		result.Violations = append(result.Violations, sim.Violation{Kind: kind})
+		r.Violations = append(r.Violations, result.Violation{Kind: kind})
 	}
-	return result
+	return r
 }

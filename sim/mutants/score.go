@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 )
 
 // Score is the result of hunting a mutant.
@@ -34,7 +34,7 @@ type Score struct {
 }
 
 // record adds the result of a simulation.
-func (s *Score) record(seed uint64, result *sim.Result, err error) {
+func (s *Score) record(seed uint64, result *result.Result, err error) {
 	s.Seeds++
 	if err != nil {
 		s.Broken = append(s.Broken, fmt.Sprintf("seed %d: %v", seed, err))
@@ -59,7 +59,7 @@ func (s *Score) discard(why string) {
 }
 
 // compare records whether the mutant made a difference, that is, whether it changed the hash.
-func (s *Score) compare(baseline, result *sim.Result) {
+func (s *Score) compare(baseline, result *result.Result) {
 	s.Ran++
 	if result == nil || result.Hash != baseline.Hash {
 		s.Changed++

@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 	"odradek/sim/edits"
 )
 
-func violating(kinds ...string) *sim.Result {
-	r := &sim.Result{Virtual: time.Minute, Verdict: verdict.Pass}
+func violating(kinds ...string) *result.Result {
+	r := &result.Result{Virtual: time.Minute, Verdict: verdict.Pass}
 	for _, kind := range kinds {
 		r.Verdict = verdict.Fail
-		r.Violations = append(r.Violations, sim.Violation{Kind: kind})
+		r.Violations = append(r.Violations, result.Violation{Kind: kind})
 	}
 	return r
 }

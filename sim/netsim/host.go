@@ -61,9 +61,6 @@ func (h *Host) Name() string { return h.name }
 // Addr returns the host's address.
 func (h *Host) Addr() netip.Addr { return h.addr }
 
-// Up reports whether the machine has power.
-func (h *Host) Up() bool { return h.up }
-
 // Kill closes every socket, as the kernel does when a process dies. Listeners refuse new
 // connections, and connections with unread data are reset. Each other connection is reset or closed
 // cleanly at random: on a real machine that depends on the data in flight, so peers must handle

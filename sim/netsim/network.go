@@ -89,7 +89,6 @@ type Network struct {
 	hosts  []*Host
 	byIP   map[netip.Addr]*Host
 	byName map[string]*Host
-	bytes  uint64
 }
 
 // link is one direction between two hosts.
@@ -182,9 +181,6 @@ func (n *Network) ResetConn(a, b End) {
 	}
 }
 
-// Delivered returns how many bytes have arrived at hosts.
-func (n *Network) Delivered() uint64 { return n.bytes }
-
 // Block cuts the link from one host to another: what is sent over it is lost until Unblock.
 func (n *Network) Block(from, to *Host) { from.links[to.index].blocked = true }
 
@@ -200,9 +196,6 @@ func (h *Host) filters(to *Host, port uint16) bool {
 	only := h.links[to.index].only
 	return only != 0 && port != only && port < firstEphemeral
 }
-
-// Blocked reports whether the link is cut.
-func (n *Network) Blocked(from, to *Host) bool { return from.links[to.index].blocked }
 
 // SetLink changes a link's parameters. They apply to data that is sent from now on. The new
 // bandwidth also applies to data that is already queued, so the queue of a slow link drains as soon

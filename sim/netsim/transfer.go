@@ -129,7 +129,6 @@ func (c *Conn) receive(s segment) {
 			c.notify()
 		}
 	case data:
-		c.net.bytes += uint64(len(s.data))
 		switch {
 		case c.phase == dead || c.closed:
 			c.replyWithReset()

@@ -11,12 +11,13 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/apps/findings"
 	"odradek/chaos/apps/report"
+	"odradek/chaos/result"
 	"odradek/reports"
 	"odradek/sim"
 )
 
 // addApp makes the page of a run with an app about that program.
-func addApp(run *reports.Run, result *sim.Result, seen *sim.Recording) {
+func addApp(run *reports.Run, result *result.Result, seen *sim.Recording) {
 	report.Add(run, result.Traffic, result.Findings)
 	run.Figures = appFigures(result, result.FaultCount())
 	// The app may have created topics of its own.
@@ -36,7 +37,7 @@ func addApp(run *reports.Run, result *sim.Result, seen *sim.Recording) {
 }
 
 // appFigures returns the counts of a run with an app, from the same sources as the terminal.
-func appFigures(r *sim.Result, faults int) (all []reports.Figure) {
+func appFigures(r *result.Result, faults int) (all []reports.Figure) {
 	add := func(name string, n int) {
 		all = append(all, reports.Figure{Name: name, Value: humanize.Comma(int64(n))})
 	}
@@ -66,21 +67,21 @@ func extendLastPhase(run *reports.Run) {
 }
 
 // describeApp summarizes a plan with an app.
-func describeApp(plan *chaos.Plan, result *sim.Result) []reports.Fact {
+func describeApp(plan *chaos.Plan, r *result.Result) []reports.Fact {
 	app, p := plan.App, plan.Phases
 	facts := []reports.Fact{
 		{Name: "Services", Words: each(app.AllServices(), describeService)},
 		{Name: "Topics", Words: each(plan.Cluster.Topics, describeTopic)},
 		{Name: "Input", Words: each(app.Inputs, func(_ int, in chaos.Input) string { return english.Plural(in.Len(), "record", "") + " to " + in.Topic })},
-		{Name: "HTTP requests", Words: findings.SummarizeCalls(result.Traffic)},
+		{Name: "HTTP requests", Words: findings.SummarizeCalls(r.Traffic)},
 		{Name: "Expected", Words: each(app.Pipelines, func(_ int, p chaos.Pipeline) string { return p.String() })},
-		{Name: "Coverage", Words: each(result.Coverage, func(_ int, c findings.Coverage) string { return c.String() })},
-		{Name: "Assertions", Words: each(result.Assertions, func(_ int, a sim.Assertion) string { return a.String() })},
+		{Name: "Coverage", Words: each(r.Coverage, func(_ int, c findings.Coverage) string { return c.String() })},
+		{Name: "Assertions", Words: each(r.Assertions, func(_ int, a result.Assertion) string { return a.String() })},
 		{Name: "Cluster", Words: describeCluster(&plan.Cluster)},
 		{Name: "Extreme settings", Words: plan.DescribeExtremes()},
 		{Name: "Faults", Words: []string{
 			fmt.Sprintf("instances: %s, %s", english.Plural(len(app.Kills), "restart", ""), english.Plural(len(app.NetworkFaults), "network fault", "")),
-			"aimed at requests: " + english.Plural(len(result.Traffic.AimedFaults()), "fault", ""),
+			"aimed at requests: " + english.Plural(len(r.Traffic.AimedFaults()), "fault", ""),
 			"cluster: " + describeSchedule(plan.Schedule),
 		}},
 		{Name: "Time", Words: []string{fmt.Sprintf(

@@ -9,15 +9,16 @@ import (
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
 	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/sim"
 )
 
 func TestPageOfAnAppHasNoBuiltInWorkload(t *testing.T) {
 	plan := chaos.WithAppOf(chaos.DrawUnfocused(1, time.Minute), chaos.App{Instances: 1, Topics: []chaos.AppTopic{{Name: "orders", Partitions: 1}}})
-	result := &sim.Result{
+	result := &result.Result{
 		Plan: plan, Virtual: 3 * time.Minute, Findings: []traffic.Finding{{Kind: "acknowledged-lost", At: time.Second}},
-		Violations: []sim.Violation{{Kind: "acknowledged-lost"}},
+		Violations: []result.Violation{{Kind: "acknowledged-lost"}},
 		Traffic: &traffic.Log{
 			Processes: []traffic.Process{{Instance: "app-1"}}, Leaders: []traffic.Leader{{Partition: traffic.Partition{Topic: "created"}}},
 		},

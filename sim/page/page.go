@@ -13,6 +13,7 @@ import (
 	humanize "github.com/dustin/go-humanize"
 
 	"odradek/chaos/oracle"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
 	"odradek/sim"
@@ -22,7 +23,7 @@ import (
 
 // Of builds the report's data. command is the command line that repeats the run. Errors wrap
 // history.ErrMalformed.
-func Of(result *sim.Result, seen *sim.Recording, command string) (reports.Run, error) {
+func Of(result *result.Result, seen *sim.Recording, command string) (reports.Run, error) {
 	operations, seconds, err := operationsOf(bytes.NewReader(seen.History), result.Virtual)
 	if err != nil {
 		return reports.Run{}, err
@@ -65,7 +66,7 @@ func Of(result *sim.Result, seen *sim.Recording, command string) (reports.Run, e
 }
 
 // Smallest describes the smallest failing plan that a search found.
-func Smallest(least *shrink.Outcome, failing *sim.Result, command string) *reports.Smallest {
+func Smallest(least *shrink.Outcome, failing *result.Result, command string) *reports.Smallest {
 	s := &reports.Smallest{Words: least.Words(&failing.Plan), Command: command}
 	if by := least.Sealed.By; least.Sealed.Faults > 0 {
 		s.Sealed = reports.Span{Name: by.String(), From: at(by.At.D()), To: at(max(by.End(), by.At+1e9).D())}
@@ -76,13 +77,13 @@ func Smallest(least *shrink.Outcome, failing *sim.Result, command string) *repor
 // at converts virtual time to the page's time unit.
 func at(d time.Duration) reports.Time { return reports.Time(d.Microseconds()) }
 
-func figures(r *sim.Result) []reports.Figure {
+func figures(r *result.Result) []reports.Figure {
 	return append(clientFigures(r),
 		reports.Figure{Name: "of virtual time", Value: fmt.Sprintf("%.0f s", r.Virtual.Seconds())},
 		reports.Figure{Name: "host calls", Value: humanize.Comma(int64(r.Calls))})
 }
 
-func clientFigures(r *sim.Result) []reports.Figure {
+func clientFigures(r *result.Result) []reports.Figure {
 	comma := func(n int) string { return humanize.Comma(int64(n)) }
 	return []reports.Figure{
 		{Name: "violations", Value: comma(r.Count())},
@@ -94,7 +95,7 @@ func clientFigures(r *sim.Result) []reports.Figure {
 
 // notes returns remarks on the verdict: the exceptions that were granted, and the violations that
 // are not shown.
-func notes(r *sim.Result) []string {
+func notes(r *result.Result) []string {
 	found := slices.Clone(r.Report.Notes)
 	for _, kind := range slices.Sorted(maps.Keys(r.Report.Counts)) {
 		if more := r.Report.Counts[kind] - verdict.PerKindMax; more > 0 {
@@ -108,7 +109,7 @@ func notes(r *sim.Result) []string {
 }
 
 // nodes returns the brokers and the lifetimes of their processes.
-func nodes(result *sim.Result, seen *sim.Recording) []reports.Node {
+func nodes(result *result.Result, seen *sim.Recording) []reports.Node {
 	all := make([]reports.Node, result.Plan.Cluster.Nodes)
 	for i := range all {
 		n := &all[i]
@@ -160,7 +161,7 @@ func controllers(seen *sim.Recording) []reports.Reign {
 
 // violations returns the violations of the run and of the history, with the operations that show
 // them.
-func violations(result *sim.Result, operations []reports.Operation) []reports.Violation {
+func violations(result *result.Result, operations []reports.Operation) []reports.Violation {
 	var all []reports.Violation
 	for _, v := range result.Violations {
 		moment := at(v.At)

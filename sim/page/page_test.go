@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability"
 	"odradek/linearizability/history"
 	"odradek/linearizability/historytest"
@@ -23,7 +24,7 @@ func seconds(s float64) chaos.Duration { return chaos.Duration(s * float64(time.
 
 // simulation is a handmade run: node 1 of three crashes and restarts, and an acknowledged value is
 // not read.
-func simulation(t *testing.T) (*sim.Result, *sim.Recording) {
+func simulation(t *testing.T) (*result.Result, *sim.Recording) {
 	t.Helper()
 	crash := chaos.Fault{At: seconds(2), For: seconds(1), Kind: chaos.Crash, Target: chaos.Node(1)}
 	pause := chaos.Fault{At: seconds(1.5), For: seconds(1), Kind: chaos.Pause, Target: chaos.Node(1)}
@@ -72,8 +73,8 @@ func simulation(t *testing.T) (*sim.Result, *sim.Recording) {
 	if report.Counts[verdict.LostWrite] == 0 {
 		t.Fatalf("got violations %v, want a lost write", report.Violations)
 	}
-	return &sim.Result{Seed: 9, Plan: plan, Verdict: verdict.Fail, Hash: 0xab, Virtual: 10 * time.Second, Operations: table.Operations,
-		Violations: []sim.Violation{{Kind: "broker-died", At: 2 * time.Second, Words: "node-1"}, {Kind: "isr-not-full", Words: "t-0"}}, Report: report}, seen
+	return &result.Result{Seed: 9, Plan: plan, Verdict: verdict.Fail, Hash: 0xab, Virtual: 10 * time.Second, Operations: table.Operations,
+		Violations: []result.Violation{{Kind: "broker-died", At: 2 * time.Second, Words: "node-1"}, {Kind: "isr-not-full", Words: "t-0"}}, Report: report}, seen
 }
 
 func pageOf(t *testing.T) reports.Run {
@@ -228,7 +229,7 @@ func TestBrokenHistoryIsAnError(t *testing.T) {
 
 // The description of the smallest plan names the deciding fault.
 func TestSmallest(t *testing.T) {
-	failing := &sim.Result{}
+	failing := &result.Result{}
 	least := &shrink.Outcome{Kind: "lost-write", Sealed: shrink.Sealed{Faults: 2, Of: 5, By: chaos.Fault{At: chaos.Duration(6e9), Kind: chaos.Reset, Target: chaos.Everyone}}}
 	s := Smallest(least, failing, "the command")
 	if s.Sealed.From != 6_000_000 || s.Sealed.To != 7_000_000 || s.Sealed.Name != "6s reset all" || s.Command != "the command" || len(s.Words) < 2 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"odradek/chaos/apps/report"
+	"odradek/chaos/result"
 	"odradek/reports"
 	"odradek/sim"
 )
@@ -11,7 +12,7 @@ import (
 // OfProcesses builds the report's data for a run of an app on real processes (proc.RunApp). Such a
 // run has no recording, so the page shows only what the brokers' traffic reveals. command is the
 // command line that repeats the faults.
-func OfProcesses(result *sim.Result, command string) reports.Run {
+func OfProcesses(result *result.Result, command string) reports.Run {
 	plan := result.Plan
 	plan.Cluster = plan.ClusterWithAppTopics()
 	run := reports.Run{
@@ -32,7 +33,7 @@ func OfProcesses(result *sim.Result, command string) reports.Run {
 
 // OfClients is [Of] for a run of the built-in clients on real processes, whose recording has only the
 // history and the steps.
-func OfClients(result *sim.Result, seen *sim.Recording, command string) (reports.Run, error) {
+func OfClients(result *result.Result, seen *sim.Recording, command string) (reports.Run, error) {
 	run, err := Of(result, seen, command)
 	run.Title, run.Hash, run.Partitions, run.Figures = run.Title+" on real processes", "", nil, clientFigures(result)
 	return run, err

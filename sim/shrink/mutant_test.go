@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/edits"
@@ -86,7 +87,7 @@ func TestShrinkingAMutantsPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer program.Close()
-	run := func(p chaos.Plan) (*sim.Result, error) { return sim.Run(sim.Options{Plan: p, Program: program}) }
+	run := func(p chaos.Plan) (*result.Result, error) { return sim.Run(sim.Options{Plan: p, Program: program}) }
 	before, err := run(failing())
 	if err != nil || before.Verdict != verdict.Fail {
 		t.Fatalf("got error %v and result %+v, want the plan to fail", err, before)

@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
@@ -29,9 +30,9 @@ const RunsMax = 200
 // Search specifies which plan to reduce, and how.
 type Search struct {
 	// Failing is the result of the run to reduce. Its verdict is fail.
-	Failing *sim.Result
+	Failing *result.Result
 	// Run runs a plan. It is called from several goroutines in parallel.
-	Run func(chaos.Plan) (*sim.Result, error)
+	Run func(chaos.Plan) (*result.Result, error)
 	// Jobs is how many plans run in parallel. It has no influence on the result.
 	Jobs int
 	// RunsMax limits the number of runs; 0 is the package's RunsMax.
@@ -45,7 +46,7 @@ type Outcome struct {
 	Kind string // the kind of violation that was preserved
 	// Plan is the smallest plan that was found, and Result is its result.
 	Plan   chaos.Plan
-	Result *sim.Result
+	Result *result.Result
 	Sealed Sealed
 	Runs   int
 	// Whole is set if the plan is minimal. Otherwise the search reached its limit of runs.
@@ -76,7 +77,7 @@ var ErrNoViolation = errors.New("the run has no violation")
 // KindOf returns the kind of violation that must still occur in a reduced plan. It prefers the
 // first violation in the clients' history, because users would see that one. If there is none, it
 // uses the first violation that the simulation's own checks found.
-func KindOf(r *sim.Result) (string, error) {
+func KindOf(r *result.Result) (string, error) {
 	switch {
 	case len(r.Report.Violations) > 0:
 		return string(r.Report.Violations[0].Kind), nil
@@ -184,7 +185,7 @@ func (w *searchState) try(reduction reduction) (taken bool, err error) {
 func (w *searchState) first(plans []chaos.Plan) (int, error) {
 	for done := 0; done < len(plans) && w.left > 0; {
 		batch := plans[done:min(len(plans), done+max(w.Jobs, 1), done+w.left)]
-		results := make([]*sim.Result, len(batch))
+		results := make([]*result.Result, len(batch))
 		errs := make([]error, len(batch))
 		var all sync.WaitGroup
 		for i, p := range batch {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
@@ -19,16 +20,16 @@ type world struct {
 	runs   atomic.Int64
 }
 
-func (w *world) run(p chaos.Plan) (*sim.Result, error) {
+func (w *world) run(p chaos.Plan) (*result.Result, error) {
 	w.runs.Add(1)
-	r := &sim.Result{Seed: p.Seed, Plan: p, Verdict: verdict.Pass}
+	r := &result.Result{Seed: p.Seed, Plan: p, Verdict: verdict.Pass}
 	if w.breaks(p) {
 		r.Verdict = verdict.Fail
-		r.Violations = []sim.Violation{{Kind: "replicas-differ"}}
+		r.Violations = []result.Violation{{Kind: "replicas-differ"}}
 		r.Report.Add(verdict.Violation{Kind: verdict.LostWrite})
 	} else if len(p.Schedule)%2 == 1 { // another bug, which is not to be taken for this one
 		r.Verdict = verdict.Fail
-		r.Violations = []sim.Violation{{Kind: "broker-died"}}
+		r.Violations = []result.Violation{{Kind: "broker-died"}}
 	}
 	return r, nil
 }
@@ -138,16 +139,16 @@ func TestSearchAndErrors(t *testing.T) {
 	plan := bigPlan(t)
 	w := &world{breaks: func(chaos.Plan) bool { return true }}
 	failing, _ := w.run(plan)
-	s := &Search{Failing: failing, Run: func(chaos.Plan) (*sim.Result, error) { return nil, sim.ErrHarness }}
+	s := &Search{Failing: failing, Run: func(chaos.Plan) (*result.Result, error) { return nil, sim.ErrHarness }}
 	if o, err := s.Shrink(); err != nil || len(o.Plan.Schedule) != len(plan.Schedule) {
 		t.Errorf("got error %v, want none and an unchanged schedule", err)
 	}
 	interrupted := errors.New("interrupted")
-	s.Run = func(chaos.Plan) (*sim.Result, error) { return nil, interrupted }
+	s.Run = func(chaos.Plan) (*result.Result, error) { return nil, interrupted }
 	if _, err := s.Shrink(); !errors.Is(err, interrupted) {
 		t.Errorf("got error %v, want the interruption", err)
 	}
-	s.Failing = &sim.Result{}
+	s.Failing = &result.Result{}
 	if _, err := s.Shrink(); !errors.Is(err, ErrNoViolation) {
 		t.Errorf("got error %v, want ErrNoViolation", err)
 	}

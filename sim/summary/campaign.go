@@ -12,13 +12,13 @@ import (
 	"odradek/broker/base/aging"
 	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 const lostWrite = string(verdict.LostWrite)
 
 // Campaign explains the result of many simulations. replay returns the command for one seed.
-func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
+func Campaign(w io.Writer, t *campaign.Tally, replay func(seed uint64) string) {
 	inconclusive := t.Unknown + t.Broken
 	fmt.Fprintf(w, "%s of %s passed, and %s failed%s.\n", number(t.Passed), english.Plural(t.Seeds(), "seed", ""), number(t.Failed), ifAny(inconclusive, "; %s proved nothing", number(inconclusive)))
 	for _, kind := range t.Kinds() {
@@ -43,7 +43,7 @@ func Campaign(w io.Writer, t *sim.Tally, replay func(seed uint64) string) {
 }
 
 // RareStates reports how many of the broker's rare states and aged limits a campaign has reached.
-func RareStates(w io.Writer, t *sim.Tally) {
+func RareStates(w io.Writer, t *campaign.Tally) {
 	var probes []string
 	for _, p := range result.Probes {
 		probes = append(probes, p.Name)
@@ -61,7 +61,7 @@ func RareStates(w io.Writer, t *sim.Tally) {
 }
 
 // writeReached names the unreached states only for a long campaign, because a short one misses many by chance.
-func writeReached(w io.Writer, t *sim.Tally, label, meaning string, names []string) {
+func writeReached(w io.Writer, t *campaign.Tally, label, meaning string, names []string) {
 	never := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return t.Reached[name] > 0 })
 	list := ""
 	if t.Seeds() >= result.RequiredSeeds {

@@ -11,7 +11,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/oracle"
-	"odradek/sim"
+	"odradek/chaos/result"
 )
 
 // The story of a failure has at most this many faults, and lines of evidence.
@@ -26,7 +26,7 @@ type breach struct {
 
 // writeFailure tells the story of the earliest violation: the guarantee, the faults before it, and the
 // evidence. Later violations are often its consequences.
-func writeFailure(w io.Writer, r *sim.Result) {
+func writeFailure(w io.Writer, r *result.Result) {
 	first := earliestBreach(r)
 	fmt.Fprintf(w, "Seed %d FAILED the check %s.\n\n", r.Seed, first.kind)
 	if failure := failureOf(first.kind); failure != "" {
@@ -51,7 +51,7 @@ func writeFailure(w io.Writer, r *sim.Result) {
 }
 
 // earliestBreach returns the first violation of a failed run. One without a time counts as the last.
-func earliestBreach(r *sim.Result) (first breach) {
+func earliestBreach(r *result.Result) (first breach) {
 	consider := func(b breach) {
 		if first.kind == "" || b.at > 0 && (first.at == 0 || b.at < first.at) {
 			first = b

@@ -18,7 +18,7 @@ import (
 
 // durability reports what became of the acknowledged records. It claims that none was lost only if
 // the final read has reached the end of every partition.
-func durability(r *sim.Result) []string {
+func durability(r *result.Result) []string {
 	permitted := r.Report.Exceptions[verdict.LostWrite]
 	lost, acksOne, acksAll := r.Report.Counts[verdict.LostWrite], permitted[validate.LostAcksOne], permitted[validate.LostAcksAll]+permitted[validate.Forgotten]
 	removed := 0
@@ -40,7 +40,7 @@ func durability(r *sim.Result) []string {
 	return append(sentences, ifAny(removed, "Retention, compaction or a delete request removed %s, as configured.", english.Plural(removed, "record", "")))
 }
 
-func ordering(r *sim.Result) []string {
+func ordering(r *result.Result) []string {
 	read := 0
 	for _, s := range r.Served {
 		read += s.Read
@@ -64,7 +64,7 @@ func ordering(r *sim.Result) []string {
 	return sentences
 }
 
-func recovery(r *sim.Result, seen *sim.Recording) []string {
+func recovery(r *result.Result, seen *sim.Recording) []string {
 	sentences := []string{fmt.Sprintf("The run had %s and %s.", english.Plural(restarts(seen), "node restart", ""), english.Plural(leaderChanges(seen), "leader change", ""))}
 	acks := acknowledgements(seen.Table)
 	if len(acks) > 1 {

@@ -10,13 +10,14 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
 
 // Run explains a simulation of the built-in clients. The recording must be of the same run. kind
 // describes the kind of its plan, and may be empty.
-func Run(w io.Writer, r *sim.Result, seen *sim.Recording, kind string) {
+func Run(w io.Writer, r *result.Result, seen *sim.Recording, kind string) {
 	switch r.Verdict {
 	case verdict.Pass:
 		fmt.Fprintf(w, "Seed %d passed: %s in %s of simulated time broke no guarantee.\n", r.Seed, english.Plural(r.FaultCount(), "fault", ""), duration(r.Virtual))
@@ -88,7 +89,7 @@ func describeClients(p *chaos.Plan) string {
 }
 
 // writePhases writes the throughput and the latency of acknowledged writes in each phase.
-func writePhases(w io.Writer, phases []sim.Served) {
+func writePhases(w io.Writer, phases []result.Served) {
 	const format = "%8s %8s %8s %8s %8s %8s"
 	Row(w, "Phase", fmt.Sprintf(format, "writes/s", "reads/s", "p50", "p99", "longest", "failed"))
 	unconfirmed := 0

@@ -13,13 +13,14 @@ import (
 	"odradek/linearizability/validate"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/guest"
 )
 
 const second = chaos.Duration(time.Second)
 
 // passingRun returns a run in which node 2 is isolated from 10 to 15 s, and down from 12 to 20 s.
-func passingRun() (*sim.Result, *sim.Recording) {
+func passingRun() (*result.Result, *sim.Recording) {
 	plan := chaos.Plan{
 		Phases:    chaos.Phases{Calm: 5 * second, Faults: 35 * second, Heal: 10 * second, Read: 10 * second},
 		Cluster:   chaos.Cluster{Nodes: 2, Topics: []chaos.Topic{{Partitions: 3, ReplicationFactor: 2}}},
@@ -39,7 +40,7 @@ func passingRun() (*sim.Result, *sim.Recording) {
 	for _, leader := range []int32{2, -1, 1, 1} {
 		seen.Accounts = append(seen.Accounts, sim.Account{Line: guest.Line{Event: guest.EventPartition, Leader: leader}})
 	}
-	return &sim.Result{
+	return &result.Result{
 		Seed: 7, Plan: plan, Verdict: verdict.Pass, Virtual: time.Minute, Acked: 5, Faults: []chaos.Outcome{isolate, crash}, Served: result.ServedBy(plan.Phases, table),
 		Checks: &oracle.Report{Passed: []string{"unseen", "isr-not-full"}, NotApplicable: []string{"duplicate", "reordered"}},
 	}, seen
@@ -90,18 +91,18 @@ read               0        1        -        -        -        0
 func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
 	const noLoss, inOrder = "None was lost.", "None was out of order"
 	for name, c := range map[string]struct {
-		change       func(*sim.Result)
+		change       func(*result.Result)
 		want, absent string
 	}{
-		"loss with acks=1":     {func(r *sim.Result) { r.Report.Except(verdict.LostWrite, validate.LostAcksOne) }, "It lost 1 with acks=1", noLoss},
-		"loss with acks=all":   {func(r *sim.Result) { r.Report.Except(verdict.LostWrite, validate.LostAcksAll) }, "It lost 1 to faults", noLoss},
-		"no final read":        {func(r *sim.Result) { r.Checks.Passed = nil }, "No complete final read", noLoss},
-		"cleanup":              {func(r *sim.Result) { r.Checks.CleanedUp = map[oracle.Excuse]int{validate.Retained: 3} }, "removed 3 records", "It lost"},
-		"permitted duplicate":  {func(r *sim.Result) { r.Report.Except(verdict.Duplicate, validate.Retried) }, "duplicated 1, which Kafka permits", inOrder},
-		"permitted reordering": {func(r *sim.Result) { r.Report.Except(verdict.Reordered, validate.Forgotten) }, "reordered or skipped 1", inOrder},
-		"unknown verdict":      {func(r *sim.Result) { r.Verdict, r.Report.Unknown = verdict.Unknown, []string{"nothing was read"} }, "proves nothing: nothing was read", "Seed 7 passed"},
-		"early end": {func(r *sim.Result) {
-			r.Verdict, r.Checks, r.Violations = verdict.Fail, nil, []sim.Violation{{Kind: "spins"}}
+		"loss with acks=1":     {func(r *result.Result) { r.Report.Except(verdict.LostWrite, validate.LostAcksOne) }, "It lost 1 with acks=1", noLoss},
+		"loss with acks=all":   {func(r *result.Result) { r.Report.Except(verdict.LostWrite, validate.LostAcksAll) }, "It lost 1 to faults", noLoss},
+		"no final read":        {func(r *result.Result) { r.Checks.Passed = nil }, "No complete final read", noLoss},
+		"cleanup":              {func(r *result.Result) { r.Checks.CleanedUp = map[oracle.Excuse]int{validate.Retained: 3} }, "removed 3 records", "It lost"},
+		"permitted duplicate":  {func(r *result.Result) { r.Report.Except(verdict.Duplicate, validate.Retried) }, "duplicated 1, which Kafka permits", inOrder},
+		"permitted reordering": {func(r *result.Result) { r.Report.Except(verdict.Reordered, validate.Forgotten) }, "reordered or skipped 1", inOrder},
+		"unknown verdict":      {func(r *result.Result) { r.Verdict, r.Report.Unknown = verdict.Unknown, []string{"nothing was read"} }, "proves nothing: nothing was read", "Seed 7 passed"},
+		"early end": {func(r *result.Result) {
+			r.Verdict, r.Checks, r.Violations = verdict.Fail, nil, []result.Violation{{Kind: "spins"}}
 		}, "the records were not checked", noLoss},
 	} {
 		var out strings.Builder
@@ -116,7 +117,7 @@ func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
 
 func TestFailureStartsWithItsEarliestViolation(t *testing.T) {
 	r, seen := passingRun()
-	r.Verdict, r.Violations = verdict.Fail, []sim.Violation{{Kind: "isr-not-full", At: 50 * time.Second}, {Kind: "two-leaders", At: 11 * time.Second, Words: "nodes 1 and 2 lead epoch 3"}}
+	r.Verdict, r.Violations = verdict.Fail, []result.Violation{{Kind: "isr-not-full", At: 50 * time.Second}, {Kind: "two-leaders", At: 11 * time.Second, Words: "nodes 1 and 2 lead epoch 3"}}
 	r.Report.Add(verdict.Violation{Kind: verdict.LostWrite})
 	var out strings.Builder
 	Run(&out, r, seen, "")
@@ -134,7 +135,7 @@ Also        2 more violations of these checks: isr-not-full, two-leaders,
 }
 
 func TestCampaignNamesFailuresAndCountsTheRest(t *testing.T) {
-	tally, _ := sim.Merge([]sim.Record{
+	tally, _ := campaign.Merge([]campaign.Record{
 		{Seed: 1, Verdict: verdict.Pass, Checks: &oracle.Report{Passed: []string{"two-leaders"}, Excused: map[string]map[oracle.Excuse]int{"lost-write": {validate.LostAcksOne: 4}}}},
 		{Seed: 2, Verdict: verdict.Fail, Kinds: []string{"two-leaders"}, Checks: &oracle.Report{Failed: []string{"two-leaders"}}},
 		{Seed: 3},
@@ -155,10 +156,10 @@ Checks      1 passed in every seed that used them, and 1 failed. Another %d
 }
 
 func TestCampaignReportsItsReplays(t *testing.T) {
-	for want, tally := range map[string]*sim.Tally{
+	for want, tally := range map[string]*campaign.Tally{
 		"": {Passed: 3},
 		"Replay 2 seeds ran twice, with identical results.":                                       {Passed: 3, Reran: 2},
-		"FAILED A replay must be identical, but it differed for 1 of the 2 seeds that ran twice.": {Passed: 3, Reran: 2, Differ: []*sim.Difference{{Seed: 1}}},
+		"FAILED A replay must be identical, but it differed for 1 of the 2 seeds that ran twice.": {Passed: 3, Reran: 2, Differ: []*campaign.Difference{{Seed: 1}}},
 	} {
 		var out strings.Builder
 		Campaign(&out, tally, nil)
@@ -170,9 +171,9 @@ func TestCampaignReportsItsReplays(t *testing.T) {
 }
 
 func TestOnlyLongCampaignsNameUnreachedStates(t *testing.T) {
-	for seeds, want := range map[int]bool{sim.RequiredSeeds - 1: false, sim.RequiredSeeds: true} {
+	for seeds, want := range map[int]bool{result.RequiredSeeds - 1: false, result.RequiredSeeds: true} {
 		var out strings.Builder
-		RareStates(&out, &sim.Tally{Passed: seeds})
+		RareStates(&out, &campaign.Tally{Passed: seeds})
 		if got := strings.Contains(strings.Join(strings.Fields(out.String()), " "), "Not reached:"); got != want {
 			t.Errorf("%d seeds: lists the unreached states: %t, want %t, in:\n%s", seeds, got, want, &out)
 		}

@@ -45,7 +45,7 @@ func (t timeline) paint(l *lane, m mark, from, to time.Duration) {
 	}
 }
 
-func writeTimeline(w io.Writer, r *sim.Result, seen *sim.Recording) {
+func writeTimeline(w io.Writer, r *result.Result, seen *sim.Recording) {
 	phases := r.Plan.Phases
 	t := timeline{max(r.Virtual, phases.End().D())}
 	starts := []time.Duration{0, phases.Calm.D(), phases.FaultsEnd().D(), phases.HealEnd().D()}

@@ -20,6 +20,7 @@ import (
 	"strings"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/coverage"
@@ -96,8 +97,8 @@ func (o *options) locate(ctx context.Context, dir string, m mutants.Mutant) erro
 	if err != nil {
 		return err
 	}
-	var failing *sim.Result // the failure with the lowest seed
-	campaign := sim.Campaign{First: 1, Last: o.seeds, Jobs: runtime.NumCPU(), Program: program, Coverage: drawn, Done: func(_ uint64, r *sim.Result, _ error) bool {
+	var failing *result.Result // the failure with the lowest seed
+	campaign := sim.Campaign{First: 1, Last: o.seeds, Jobs: runtime.NumCPU(), Program: program, Coverage: drawn, Done: func(_ uint64, r *result.Result, _ error) bool {
 		if r != nil && r.Verdict == verdict.Fail && (failing == nil || r.Seed < failing.Seed) {
 			failing = r
 		}
@@ -113,7 +114,7 @@ func (o *options) locate(ctx context.Context, dir string, m mutants.Mutant) erro
 		return err
 	}
 	reduced := &coverage.Campaign{Layout: drawn.Layout}
-	search := shrink.Search{Failing: failing, Jobs: runtime.NumCPU(), RunsMax: o.runs, Run: func(p chaos.Plan) (*sim.Result, error) {
+	search := shrink.Search{Failing: failing, Jobs: runtime.NumCPU(), RunsMax: o.runs, Run: func(p chaos.Plan) (*result.Result, error) {
 		return sim.Run(sim.Options{Plan: p, Program: program, Coverage: reduced})
 	}}
 	if _, err := search.Shrink(); err != nil {

@@ -43,7 +43,7 @@ const (
 )
 
 // eventsOf lists the events of a run in time order.
-func eventsOf(r *sim.Result, seen *sim.Recording) []Event {
+func eventsOf(r *result.Result, seen *sim.Recording) []Event {
 	events := slices.Concat(clusterFaults(&r.Plan, seen.Steps), appFaults(r.Plan.App, r.Traffic), metadataChanges(seen.Accounts), warnings(seen.Lines), trafficEvents(r.Traffic))
 	for _, life := range seen.Lives {
 		if life.Ended {

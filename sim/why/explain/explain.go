@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/host"
@@ -19,11 +20,11 @@ import (
 // Options specifies which failure to explain.
 type Options struct {
 	// Failing and Recording come from one run with the verdict fail, whose plan has no branch.
-	Failing   *sim.Result
+	Failing   *result.Result
 	Recording *sim.Recording
 	// Run adds the programs to the options, and runs the simulation. It is called from several
 	// goroutines.
-	Run        func(sim.Options) (*sim.Result, error)
+	Run        func(sim.Options) (*result.Result, error)
 	Runs, Jobs int // see why.Search
 }
 
@@ -92,7 +93,7 @@ func (o *Options) end(kind string) time.Duration {
 
 // classify returns the outcome of a branch. A harness error only rules out that branch, but after a
 // hang, the guest may still be running and the process must exit.
-func classify(result *sim.Result, err error, kind string) (why.Outcome, error) {
+func classify(result *result.Result, err error, kind string) (why.Outcome, error) {
 	switch {
 	case errors.Is(err, sim.ErrHarness) && !errors.Is(err, host.ErrHang):
 		return why.Incomplete, nil

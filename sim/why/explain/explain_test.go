@@ -9,6 +9,7 @@ import (
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
 	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 	"odradek/sim/guest"
@@ -28,7 +29,7 @@ func failure(fails func(chaos.Branch) bool) Options {
 	partition := func(at int, leader int32, isr ...int32) sim.Account {
 		return sim.Account{At: ms(at), Line: guest.Line{Event: guest.EventPartition, Topic: "t0", Leader: leader, Replicas: []int32{1, 2, 3}, ISR: isr}}
 	}
-	failing := &sim.Result{Verdict: verdict.Fail, Virtual: time.Minute, Violations: []sim.Violation{{Kind: "lost"}}}
+	failing := &result.Result{Verdict: verdict.Fail, Virtual: time.Minute, Violations: []result.Violation{{Kind: "lost"}}}
 	return Options{
 		Failing: failing, Runs: why.RunsDefault,
 		Recording: &sim.Recording{
@@ -45,7 +46,7 @@ func failure(fails func(chaos.Branch) bool) Options {
 				{At: ms(12_300), Who: "node-2", Text: `level=WARN msg="on another node"`},
 			},
 		},
-		Run: func(o sim.Options) (*sim.Result, error) {
+		Run: func(o sim.Options) (*result.Result, error) {
 			plan := o.Plan
 			if o.StopOn != "lost" || plan.Branch.At.D() > ms(30_001) {
 				return nil, fmt.Errorf("got the branch %s, which stops on %q; want one up to the violation, which stops on it", plan.Branch, o.StopOn)
@@ -56,7 +57,7 @@ func failure(fails func(chaos.Branch) bool) Options {
 			if fails(*plan.Branch) {
 				return failing, nil
 			}
-			return &sim.Result{Verdict: verdict.Pass}, nil
+			return &result.Result{Verdict: verdict.Pass}, nil
 		},
 	}
 }
@@ -134,16 +135,16 @@ func TestExplanationWithoutMomentSaysWhatThatMeans(t *testing.T) {
 }
 
 func TestOnlyTheSameKindOfViolationIsAFailure(t *testing.T) {
-	with := func(kind string) *sim.Result { return &sim.Result{Violations: []sim.Violation{{Kind: kind}}} }
+	with := func(kind string) *result.Result { return &result.Result{Violations: []result.Violation{{Kind: kind}}} }
 	for i, c := range []struct {
-		result *sim.Result
+		result *result.Result
 		err    error
 		want   why.Outcome
 		fatal  bool
 	}{
 		{with("lost"), nil, why.Failed, false},
 		{with("stuck"), nil, why.FailedOther, false},
-		{&sim.Result{Verdict: verdict.Unknown}, nil, why.Passed, false},
+		{&result.Result{Verdict: verdict.Unknown}, nil, why.Passed, false},
 		{nil, sim.ErrHarness, why.Incomplete, false},
 		{nil, fmt.Errorf("%w: %w", sim.ErrHarness, host.ErrHang), why.Incomplete, true},
 	} {
@@ -154,7 +155,7 @@ func TestOnlyTheSameKindOfViolationIsAFailure(t *testing.T) {
 }
 
 func TestBranchWithAnUnjudgedPipelineDoesNotPass(t *testing.T) {
-	if got, err := classify(&sim.Result{Verdict: verdict.Unknown}, nil, "pipeline-missing"); got != why.Incomplete || err != nil {
+	if got, err := classify(&result.Result{Verdict: verdict.Unknown}, nil, "pipeline-missing"); got != why.Incomplete || err != nil {
 		t.Errorf("got the outcome %d and the error %v, want %d and none", got, err, why.Incomplete)
 	}
 }

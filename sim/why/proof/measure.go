@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"odradek/chaos/result"
 	"odradek/sim"
 	"odradek/sim/mutants"
 	"odradek/sim/shrink"
@@ -54,7 +55,7 @@ func measure(timed mutants.Timed) (row, error) {
 	}
 	x, err := explain.Explain(explain.Options{
 		Failing: failing, Recording: recording, Runs: why.RunsDefault, Jobs: runtime.GOMAXPROCS(0),
-		Run: func(branch sim.Options) (*sim.Result, error) {
+		Run: func(branch sim.Options) (*result.Result, error) {
 			branch.Program = timed.Program()
 			return sim.Run(branch)
 		},
@@ -68,7 +69,7 @@ func measure(timed mutants.Timed) (row, error) {
 	return r, nil
 }
 
-func firstViolation(failing *sim.Result, kind string) string {
+func firstViolation(failing *result.Result, kind string) string {
 	var text strings.Builder
 	failing.Explain(&text)
 	for line := range strings.Lines(text.String()) {
@@ -84,7 +85,7 @@ const damagePrecision = 100 * time.Millisecond
 
 // damageTime bisects for the earliest time at which the mutant can be removed while the run still
 // fails. It changes neither the plan nor the randomness, so it shares nothing with --why.
-func damageTime(timed mutants.Timed, failing *sim.Result, kind string) (time.Duration, error) {
+func damageTime(timed mutants.Timed, failing *result.Result, kind string) (time.Duration, error) {
 	passes, fails := time.Duration(0), failing.Virtual.Truncate(damagePrecision)+damagePrecision
 	for fails-passes > damagePrecision {
 		middle := ((passes + fails) / 2).Truncate(damagePrecision)

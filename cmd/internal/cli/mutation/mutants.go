@@ -68,8 +68,6 @@ func Command() *cobra.Command {
 	flags.IntVar(&o.gain, "gain", 0, "compare random with explored plans: search for each mutant both ways, from this many starting seeds, and count the simulations")
 	command.MarkFlagsMutuallyExclusive("gain", "explore")
 	flags.StringVar(&o.soundGuest, "baseline-guest", "", "guest without a mutant (default: the one that belongs to this program); a simulation that also fails with it does not count")
-	flags.StringVar(&o.soundGuest, "sound-guest", "", "deprecated name of --baseline-guest")
-	command.MarkFlagsMutuallyExclusive("baseline-guest", "sound-guest")
 	flags.StringVar(&o.publish, "publish", "", "write the results as a page to this file, FILE.md, updated after each mutant")
 	flags.StringVar(&o.results, "results", "", "keep results in this file and skip mutants that have one, so that an interrupted run continues; valid for one commit")
 	command.MarkFlagsMutuallyExclusive("gain", "results")

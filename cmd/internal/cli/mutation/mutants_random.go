@@ -33,7 +33,7 @@ func (o *randomOptions) addFlags(command *cobra.Command) {
 	flags.StringVar(&o.classes, "classes", "", "read the classes of random mutants from this file, with lines ID equivalent|harmless|real REASON, and also report the shares of real bugs")
 	flags.StringVar(&o.serve, serveFlag, "", "run the simulations of a parent process with this guest")
 	flags.Lookup(serveFlag).Hidden = true
-	for _, other := range []string{"only", "list", "keep", "explore", "gain", "baseline-guest", "sound-guest"} {
+	for _, other := range []string{"only", "list", "keep", "explore", "gain", "baseline-guest"} {
 		command.MarkFlagsMutuallyExclusive("random", other)
 	}
 }

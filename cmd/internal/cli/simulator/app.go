@@ -209,7 +209,7 @@ func (a *appOptions) flags() string {
 }
 
 // printAppActivity prints what happened to an app's instances, and what they did.
-func printAppActivity(out io.Writer, r *sim.Result) {
+func printAppActivity(out io.Writer, r *result.Result) {
 	for _, k := range r.Plan.App.Kills {
 		fmt.Fprintf(out, "fault %s\n", k)
 	}
@@ -232,9 +232,9 @@ func printAppActivity(out io.Writer, r *sim.Result) {
 }
 
 // printAppViolations prints the first violation of each kind, indented.
-func printAppViolations(out io.Writer, r *sim.Result) {
+func printAppViolations(out io.Writer, r *result.Result) {
 	for _, kind := range r.Kinds() {
-		if i := slices.IndexFunc(r.Violations, func(v sim.Violation) bool { return v.Kind == kind }); i >= 0 {
+		if i := slices.IndexFunc(r.Violations, func(v result.Violation) bool { return v.Kind == kind }); i >= 0 {
 			fmt.Fprintf(out, "  %s\n", r.Violations[i])
 		}
 	}

@@ -13,9 +13,10 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/chaos/scenarios"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 // withAppFlags returns the options for seed 2 and the given app flags.
@@ -108,11 +109,11 @@ func TestAppFlagErrors(t *testing.T) {
 
 func TestAppCampaignShowsAssertionsInsteadOfProbes(t *testing.T) {
 	var out bytes.Buffer
-	printSimulation(&out, 2, &sim.Result{
-		Plan: chaos.Plan{App: &chaos.App{}}, Verdict: verdict.Fail, Violations: []sim.Violation{{Kind: "always", Words: `"paid once" is false`}},
+	printSimulation(&out, 2, &result.Result{
+		Plan: chaos.Plan{App: &chaos.App{}}, Verdict: verdict.Fail, Violations: []result.Violation{{Kind: "always", Words: `"paid once" is false`}},
 	}, nil)
 	o := withAppFlags(t, "--app", "my app", "--app-arg", "it's")
-	if err := o.summarize(&out, &sim.Tally{Passed: sim.RequiredSeeds}, false); err != nil {
+	if err := o.summarize(&out, &campaign.Tally{Passed: result.RequiredSeeds}, false); err != nil {
 		t.Errorf("got %v, want no failure for probes that the app does not reach", err)
 	}
 	if want := "seed=2 verdict=fail always\n  always: \"paid once\" is false\nseeds="; !strings.HasPrefix(out.String(), want) {

@@ -14,6 +14,7 @@ import (
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/host"
 )
 
@@ -22,9 +23,9 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	if err != nil {
 		return err
 	}
-	var shard sim.Shard
+	var shard campaign.Shard
 	if o.shard != "" {
-		if shard, err = sim.ParseShard(o.shard); err != nil {
+		if shard, err = campaign.ParseShard(o.shard); err != nil {
 			return fmt.Errorf("--shard: %w", err)
 		}
 	}
@@ -34,29 +35,29 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	}
 	out := command.OutOrStdout()
 	progress := cmdutil.NewProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
-	campaign := o.newCampaign(first, last, program)
-	campaign.Shard, campaign.Known = shard, results.known
+	c := o.newCampaign(first, last, program)
+	c.Shard, c.Known = shard, results.known
 	ran := map[uint64]bool{}
 	for _, r := range results.known {
-		if hasSeed(&campaign, r.Seed) {
+		if hasSeed(&c, r.Seed) {
 			ran[r.Seed] = true
 			o.junit.addStored(r)
 		}
 	}
 	examples, judged := findingExamples{}, coverageTotals{}
-	campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
+	c.Done = func(seed uint64, r *result.Result, err error) bool {
 		printSimulation(out, seed, r, err)
 		o.addToJUnit(seed, r, err)
 		examples.add(r)
 		judged.add(r)
 		ran[seed] = true
-		results.write(sim.RecordOf(seed, r, err))
+		results.write(campaign.RecordOf(seed, r, err))
 		progress.Step()
 		return results.err == nil
 	}
-	tally := campaign.Run(command.Context())
+	tally := c.Run(command.Context())
 	progress.Clear()
-	results.markInterrupt(&campaign, ran)
+	results.markInterrupt(&c, ran)
 	if err := results.close(); err != nil {
 		return fmt.Errorf("--results: %w", err)
 	}
@@ -88,7 +89,7 @@ func (o *simOptions) newCampaign(first, last uint64, program *host.Program) sim.
 }
 
 // printSimulation reports a simulation of a campaign that did not pass.
-func printSimulation(out io.Writer, seed uint64, r *sim.Result, err error) {
+func printSimulation(out io.Writer, seed uint64, r *result.Result, err error) {
 	switch {
 	case err != nil:
 		fmt.Fprintf(out, "seed=%d has no outcome: %v\n", seed, err)
@@ -106,7 +107,7 @@ func printSimulation(out io.Writer, seed uint64, r *sim.Result, err error) {
 
 // summarize prints a campaign's summary and returns its exit status. If inconclusive is set, a
 // campaign without failures exits with "unknown" instead of "pass".
-func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive bool) error {
+func (o *simOptions) summarize(out io.Writer, tally *campaign.Tally, inconclusive bool) error {
 	// Scenarios and migrations target specific states, and an app uses only a part of the broker, so
 	// they need not reach every probe.
 	generated := o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp && !o.mergesChaos
@@ -136,7 +137,7 @@ func (o *simOptions) summarize(out io.Writer, tally *sim.Tally, inconclusive boo
 
 // printCampaignLines prints the outcome of each check, the failing seeds by what they violate and, for
 // generated plans, the probes.
-func (o *simOptions) printCampaignLines(out io.Writer, tally *sim.Tally, generated bool) {
+func (o *simOptions) printCampaignLines(out io.Writer, tally *campaign.Tally, generated bool) {
 	if o.app.source == "" && !o.mergesApp {
 		tally.Checks.Print(out)
 	}

@@ -13,10 +13,10 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/apps/external"
 	"odradek/chaos/proc"
+	"odradek/chaos/result"
 	"odradek/chaos/scenarios"
 	"odradek/cmd/internal/cli/remote"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 )
 
 // chaosOptions are the flags of `odradek chaos`.
@@ -186,7 +186,7 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 			return err
 		}
 	}
-	return o.runSingle(command.OutOrStdout(), &plan, func(out io.Writer) (*sim.Result, error) {
+	return o.runSingle(command.OutOrStdout(), &plan, func(out io.Writer) (*result.Result, error) {
 		options.Told = faultPrinter(out)
 		return o.runClients(command.Context(), out, options, skipped, func(r *proc.Result) error {
 			r.Explain(out)
@@ -196,7 +196,7 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 }
 
 // runClients runs a plan with the built-in clients, and prints its result.
-func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options proc.Options, skipped int, explain func(*proc.Result) error) (*sim.Result, error) {
+func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options proc.Options, skipped int, explain func(*proc.Result) error) (*result.Result, error) {
 	describePlan(out, &options.Plan)
 	printDropped(out, o.dropped)
 	if skipped > 0 {

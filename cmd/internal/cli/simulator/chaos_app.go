@@ -21,7 +21,6 @@ import (
 	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
-	"odradek/sim"
 	"odradek/sim/incidents"
 	"odradek/sim/page"
 	"odradek/sim/services"
@@ -97,7 +96,7 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	}
 	options := proc.AppOptions{Port: o.app.port, Serde: o.app.external.Serde}
 	if options.Plan, err = o.appPlan(); isOutcome(err) {
-		return o.runSingle(command.OutOrStdout(), &options.Plan, func(io.Writer) (*sim.Result, error) { return nil, err })
+		return o.runSingle(command.OutOrStdout(), &options.Plan, func(io.Writer) (*result.Result, error) { return nil, err })
 	} else if err != nil {
 		return err
 	}
@@ -121,7 +120,7 @@ func (o *chaosOptions) runApp(command *cobra.Command) (err error) {
 	if o.app.checklist {
 		return o.runChecklist(command, options)
 	}
-	return o.runSeeds(command, &options.Plan, last, func(one *chaosOptions, out io.Writer) (*sim.Result, error) {
+	return o.runSeeds(command, &options.Plan, last, func(one *chaosOptions, out io.Writer) (*result.Result, error) {
 		return one.runAppOnce(command.Context(), out, options)
 	})
 }
@@ -135,7 +134,7 @@ func (o *chaosOptions) appPlan() (chaos.Plan, error) {
 }
 
 // runAppOnce runs one plan, and prints its result.
-func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options proc.AppOptions) (_ *sim.Result, err error) {
+func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options proc.AppOptions) (_ *result.Result, err error) {
 	if o.planFile == "" { // A file may be a pipe, which can be read only once.
 		if options.Plan, err = o.appPlan(); err != nil {
 			return nil, err
@@ -181,7 +180,7 @@ func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options pr
 	return r, err
 }
 
-func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
+func (o *chaosOptions) printAppResult(out io.Writer, r *result.Result) {
 	fmt.Fprintln(out, r.App)
 	for _, line := range findings.SummarizeCalls(r.Traffic) {
 		fmt.Fprintln(out, line)
@@ -197,7 +196,7 @@ func (o *chaosOptions) printAppResult(out io.Writer, r *sim.Result) {
 	}
 }
 
-func (o *chaosOptions) writeAppPage(to io.Writer, r *sim.Result, notes []string) error {
+func (o *chaosOptions) writeAppPage(to io.Writer, r *result.Result, notes []string) error {
 	run := page.OfProcesses(r, o.repeatCommand(r.Seed))
 	run.Notes = slices.Concat(notes, run.Notes)
 	if follow := o.app.follow; follow.set {

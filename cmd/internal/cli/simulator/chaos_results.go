@@ -16,7 +16,8 @@ import (
 	"odradek/broker/base/textfile"
 	"odradek/chaos"
 	"odradek/chaos/proc"
-	"odradek/sim"
+	"odradek/chaos/result"
+	"odradek/sim/campaign"
 )
 
 // noGuest is the guest in the header of results from real processes.
@@ -28,11 +29,11 @@ const noGuest = "none"
 // program loads, so a stored pass could be that of other code.
 type chaosResults struct {
 	file        string
-	header      sim.ResultsHeader
+	header      campaign.ResultsHeader
 	first, last uint64 // the seeds that should run
 
 	mu      sync.Mutex // guards the following, and the files
-	records map[uint64]sim.Record
+	records map[uint64]campaign.Record
 	junit   junitReport
 }
 
@@ -45,15 +46,15 @@ func (c *chaosResults) register(command *cobra.Command) {
 // reset discards the results of an earlier invocation, so that they do not outlast an error of this
 // one. It rejects the file of a simulated campaign, which may have taken hours.
 func (c *chaosResults) reset(seed uint64) error {
-	c.header = sim.ResultsHeader{Version: sim.ResultsVersion, Guest: noGuest}
-	c.first, c.last, c.records = seed, seed, map[uint64]sim.Record{}
+	c.header = campaign.ResultsHeader{Version: campaign.ResultsVersion, Guest: noGuest}
+	c.first, c.last, c.records = seed, seed, map[uint64]campaign.Record{}
 	if info, err := os.Stat(c.file); err == nil && info.Mode().IsRegular() {
 		file, err := textfile.Open(c.file)
 		if err != nil {
 			return fmt.Errorf("--results: %w", err)
 		}
 		defer file.Close()
-		if before, _, _, err := sim.ReadResults(file); err != nil || before.Version != 0 && before.Guest != noGuest {
+		if before, _, _, err := campaign.ReadResults(file); err != nil || before.Version != 0 && before.Guest != noGuest {
 			return fmt.Errorf("--results: %s was not written by odradek chaos: remove it, or name another file", c.file)
 		}
 	}
@@ -68,10 +69,10 @@ func (c *chaosResults) expect(plan *chaos.Plan, last uint64, app string) error {
 }
 
 // record calls run, which prints to out, and stores its result. It may be called concurrently.
-func (c *chaosResults) record(out io.Writer, seed uint64, replay string, run func(io.Writer) (*sim.Result, error)) (*sim.Result, error) {
+func (c *chaosResults) record(out io.Writer, seed uint64, replay string, run func(io.Writer) (*result.Result, error)) (*result.Result, error) {
 	var output strings.Builder
 	r, err := run(io.MultiWriter(&output, out))
-	record := sim.RecordOf(seed, r, err)
+	record := campaign.RecordOf(seed, r, err)
 	record.Hash, record.VirtualNs = "", 0 // only simulations have these
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,15 +87,15 @@ func (c *chaosResults) write() error {
 	if c.file == "" {
 		return nil
 	}
-	text, missing := sim.AppendResult(nil, c.header), c.first
+	text, missing := campaign.AppendResult(nil, c.header), c.first
 	for _, seed := range slices.Sorted(maps.Keys(c.records)) {
-		text = sim.AppendResult(text, c.records[seed])
+		text = campaign.AppendResult(text, c.records[seed])
 		if seed == missing {
 			missing++
 		}
 	}
 	if !c.complete() {
-		text = sim.AppendResult(text, sim.RecordOf(missing, nil, errUnfinished))
+		text = campaign.AppendResult(text, campaign.RecordOf(missing, nil, errUnfinished))
 	}
 	if err := os.WriteFile(c.file, text, 0o644); err != nil {
 		return fmt.Errorf("--results: %w", err)
@@ -106,7 +107,7 @@ func (c *chaosResults) write() error {
 func (c *chaosResults) complete() bool { return uint64(len(c.records)) > c.last-c.first }
 
 // runSingle records the only run of a command, and returns the command's exit status.
-func (o *chaosOptions) runSingle(out io.Writer, plan *chaos.Plan, run func(io.Writer) (*sim.Result, error)) error {
+func (o *chaosOptions) runSingle(out io.Writer, plan *chaos.Plan, run func(io.Writer) (*result.Result, error)) error {
 	if err := o.results.expect(plan, plan.Seed, o.app.name()); err != nil {
 		return err
 	}
@@ -118,11 +119,11 @@ func (o *chaosOptions) runSingle(out io.Writer, plan *chaos.Plan, run func(io.Wr
 func (a *chaosAppOptions) name() string { return cmp.Or(a.servicesFile, strings.Join(a.command, " ")) }
 
 // resultOfClients converts the result of the built-in clients to the type that all other runs have.
-func resultOfClients(r *proc.Result) *sim.Result {
-	converted := &sim.Result{Seed: r.Seed, Verdict: r.Verdict, Wall: r.Wall, Report: r.Report.Report, Checks: r.Checks}
+func resultOfClients(r *proc.Result) *result.Result {
+	converted := &result.Result{Seed: r.Seed, Verdict: r.Verdict, Wall: r.Wall, Report: r.Report.Report, Checks: r.Checks}
 	for _, text := range r.Violations {
 		kind, words, _ := strings.Cut(text, ": ")
-		converted.Violations = append(converted.Violations, sim.Violation{Kind: kind, Words: words})
+		converted.Violations = append(converted.Violations, result.Violation{Kind: kind, Words: words})
 	}
 	return converted
 }

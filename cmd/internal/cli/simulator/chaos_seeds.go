@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 	"odradek/sim/campaign"
 )
 
@@ -63,13 +63,13 @@ func (o *chaosOptions) selectSeeds() (last uint64, err error) {
 }
 
 // A chaosRun runs the plan that some options select, and prints its result.
-type chaosRun func(one *chaosOptions, out io.Writer) (*sim.Result, error)
+type chaosRun func(one *chaosOptions, out io.Writer) (*result.Result, error)
 
 // runSeeds runs the first plan or, with --seeds, the whole range, whose summary it prints. After a seed
 // that could not be completed, it only waits for those in progress.
 func (o *chaosOptions) runSeeds(command *cobra.Command, first *chaos.Plan, last uint64, run chaosRun) (err error) {
 	if o.app.seeds == "" {
-		return o.runSingle(command.OutOrStdout(), first, func(out io.Writer) (*sim.Result, error) { return run(o, out) })
+		return o.runSingle(command.OutOrStdout(), first, func(out io.Writer) (*result.Result, error) { return run(o, out) })
 	}
 	if err := o.results.expect(first, last, o.app.name()); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (o *chaosOptions) runSeeds(command *cobra.Command, first *chaos.Plan, last 
 	}
 	runs := campaign.Campaign{First: o.seed, Last: last, Jobs: o.jobs}
 	var printing sync.Mutex
-	runs.Simulate = func(seed uint64, _ io.Writer) (*sim.Result, error) {
+	runs.Simulate = func(seed uint64, _ io.Writer) (*result.Result, error) {
 		if o.jobs == 1 {
 			return o.runSeed(out, seed, run)
 		}
@@ -92,7 +92,7 @@ func (o *chaosOptions) runSeeds(command *cobra.Command, first *chaos.Plan, last 
 		return r, err
 	}
 	seeds := map[verdict.Verdict][]uint64{}
-	runs.Done = func(seed uint64, r *sim.Result, seedErr error) bool {
+	runs.Done = func(seed uint64, r *result.Result, seedErr error) bool {
 		if seedErr != nil {
 			err = errors.Join(err, fmt.Errorf("seed %d: %w", seed, seedErr))
 			return false
@@ -121,12 +121,12 @@ func (o *chaosOptions) runSeeds(command *cobra.Command, first *chaos.Plan, last 
 }
 
 // runSeed runs one seed of a range in a directory of its own.
-func (o *chaosOptions) runSeed(out io.Writer, seed uint64, run chaosRun) (*sim.Result, error) {
+func (o *chaosOptions) runSeed(out io.Writer, seed uint64, run chaosRun) (*result.Result, error) {
 	one := *o
 	one.seed = seed
 	if o.dir != "" {
 		one.dir = filepath.Join(o.dir, fmt.Sprint("seed-", seed))
 	}
 	defer fmt.Fprintln(out)
-	return o.results.record(out, seed, o.repeatCommand(seed), func(out io.Writer) (*sim.Result, error) { return run(&one, out) })
+	return o.results.record(out, seed, o.repeatCommand(seed), func(out io.Writer) (*result.Result, error) { return run(&one, out) })
 }

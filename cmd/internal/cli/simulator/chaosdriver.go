@@ -15,6 +15,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/driver"
 	"odradek/chaos/proc"
+	"odradek/chaos/result"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/page"
@@ -42,14 +43,14 @@ func (o *chaosOptions) runDriven(command *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	return o.runSeeds(command, &plan, last, func(one *chaosOptions, out io.Writer) (*sim.Result, error) {
+	return o.runSeeds(command, &plan, last, func(one *chaosOptions, out io.Writer) (*result.Result, error) {
 		return one.runDrivenOnce(command.Context(), out, d, plan)
 	})
 }
 
 // runDrivenOnce adapts a generated plan to the driver, and rejects any other plan that the driver
 // cannot run. It then runs the plan, and prints its result.
-func (o *chaosOptions) runDrivenOnce(ctx context.Context, out io.Writer, d *driver.Driver, plan chaos.Plan) (_ *sim.Result, err error) {
+func (o *chaosOptions) runDrivenOnce(ctx context.Context, out io.Writer, d *driver.Driver, plan chaos.Plan) (_ *result.Result, err error) {
 	if o.app.seeds != "" {
 		if plan, err = o.plan(); err != nil {
 			return nil, err

@@ -12,10 +12,10 @@ import (
 
 	"odradek/chaos/apps/findings"
 	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
-	"odradek/sim"
 )
 
 // seriousKinds orders the violations that harm data, the worst first. The others are often their
@@ -43,7 +43,7 @@ func sortBySeverity(violations []reports.Violation) {
 }
 
 // explainBriefly prints the story of the first violation on a page, and a line for each other kind.
-func explainBriefly(out io.Writer, run reports.Run, r *sim.Result) {
+func explainBriefly(out io.Writer, run reports.Run, r *result.Result) {
 	counts := map[string]int{}
 	for _, v := range run.Violations {
 		counts[v.Kind]++

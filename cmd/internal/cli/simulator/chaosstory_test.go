@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/chaos/result"
 	"odradek/reports"
-	"odradek/sim"
 )
 
 func TestFailureStartsWithTheStoryOfTheWorstViolation(t *testing.T) {
@@ -16,7 +16,7 @@ func TestFailureStartsWithTheStoryOfTheWorstViolation(t *testing.T) {
 	}
 	var out strings.Builder
 	sortBySeverity(run.Violations)
-	explainBriefly(&out, run, &sim.Result{})
+	explainBriefly(&out, run, &result.Result{})
 	const want = `lost-write: t-0: gone (the first of 2)
       1.000s  p      sends
       2.000s  fault  crash, struck [1]

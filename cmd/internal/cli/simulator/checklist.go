@@ -33,7 +33,7 @@ func (a *appOptions) registerIncidents(command *cobra.Command) {
 	flags.BoolVar(&a.checklist, "checklist", false, "run --app or --services through a fixed list of incidents, such as an outage or a deployment, each with its own verdict")
 	flags.StringVar(&a.incident, "incident", "", "run one incident of --checklist, such as dependency-down, instead of the seed's faults")
 	exclude := func(name string, others ...string) {
-		for _, other := range slices.Concat(others, []string{"plan", "scenario", "for", "nodes", "old-guest", "merge", "results", "distribute", "crew"}) {
+		for _, other := range slices.Concat(others, []string{"plan", "scenario", "for", "nodes", "old-guest", "merge", "results", "distribute"}) {
 			if flags.Lookup(other) != nil {
 				command.MarkFlagsMutuallyExclusive(name, other)
 			}
@@ -51,7 +51,7 @@ type checklistRun struct {
 	junit           *junitReport
 	reportFile      string
 	// play runs an incident, and returns the command that does the same. It is called concurrently.
-	play func(incident string) (r *sim.Result, command string, err error)
+	play func(incident string) (r *result.Result, command string, err error)
 }
 
 func (c checklistRun) run(command *cobra.Command) (err error) {
@@ -139,14 +139,14 @@ func (o *simOptions) runChecklist(command *cobra.Command, program *host.Program)
 	return checklistRun{
 		subject: o.app.source, checks: result.AppChecks(o.pipelines()), jobs: max(1, o.jobs), junit: &o.junit, reportFile: o.reportFile,
 		settings: o.app.file.Checklist,
-		play: func(incident string) (r *sim.Result, _ string, _ error) {
+		play: func(incident string) (r *result.Result, _ string, _ error) {
 			one := base
 			one.app.incident = incident
 			plan, err := one.plan()
 			if err == nil {
 				r, err = runInterruptibly(command.Context(), sim.Options{Plan: plan, Program: program, Services: one.app.programs, External: one.app.external})
 			}
-			return r, one.runCommand(&sim.Result{Seed: one.seed}), err
+			return r, one.runCommand(&result.Result{Seed: one.seed}), err
 		},
 	}.run(command)
 }
@@ -167,7 +167,7 @@ func (o *chaosOptions) runChecklist(command *cobra.Command, options proc.AppOpti
 	return checklistRun{
 		subject: o.app.name(), checks: result.ProcessChecks(options.Plan.App.Pipelines), jobs: jobs, junit: &o.results.junit, reportFile: o.app.reportFile,
 		settings: o.app.file.Checklist,
-		play: func(incident string) (*sim.Result, string, error) {
+		play: func(incident string) (*result.Result, string, error) {
 			one := *o
 			one.app.incident, one.app.reportFile = incident, ""
 			if o.dir != "" {

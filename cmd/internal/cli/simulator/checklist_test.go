@@ -14,8 +14,8 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/apps/supervision"
 	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 	"odradek/sim/incidents"
 )
 
@@ -36,16 +36,16 @@ func executeChecklist(t *testing.T, c checklistRun) (string, error) {
 }
 
 func TestChecklistReportsEachIncident(t *testing.T) {
-	c := checklistRun{jobs: 4, play: func(name string) (*sim.Result, string, error) {
+	c := checklistRun{jobs: 4, play: func(name string) (*result.Result, string, error) {
 		switch name {
 		case "dependency-down":
 			return nil, "", incidents.ErrNotApplicable
 		case "long-pause":
-			return &sim.Result{Verdict: verdict.Unknown}, "", nil
+			return &result.Result{Verdict: verdict.Unknown}, "", nil
 		case "send-refused":
-			return &sim.Result{Verdict: verdict.Fail, Violations: []sim.Violation{{Kind: "acknowledged-lost", Words: "<key>"}}}, "again", nil
+			return &result.Result{Verdict: verdict.Fail, Violations: []result.Violation{{Kind: "acknowledged-lost", Words: "<key>"}}}, "again", nil
 		}
-		return &sim.Result{Verdict: verdict.Pass}, "", nil
+		return &result.Result{Verdict: verdict.Pass}, "", nil
 	}}
 	dir, err := executeChecklist(t, c)
 	if err != verdictError(verdict.Fail) {
@@ -67,13 +67,13 @@ func TestChecklistReportsEachIncident(t *testing.T) {
 
 func TestChecklistPassesWithSkippedAndAcceptedIncidents(t *testing.T) {
 	settings := incidents.Settings{Skip: map[string]string{"long-pause": "too slow"}, Accept: map[string]string{"send-refused": "known", "send-retried": "old"}}
-	dir, err := executeChecklist(t, checklistRun{jobs: 1, settings: settings, play: func(name string) (*sim.Result, string, error) {
+	dir, err := executeChecklist(t, checklistRun{jobs: 1, settings: settings, play: func(name string) (*result.Result, string, error) {
 		incident, _ := incidents.Find(name)
 		plan, err := incident.Plan(1, chaos.App{Instances: 1, Unmodified: true}, nil, settings)
-		r := &sim.Result{Plan: plan, Verdict: verdict.Pass, Traffic: &traffic.Log{}}
+		r := &result.Result{Plan: plan, Verdict: verdict.Pass, Traffic: &traffic.Log{}}
 		switch name {
 		case "send-refused":
-			r.Verdict, r.Violations = verdict.Fail, []sim.Violation{{Kind: "lost"}}
+			r.Verdict, r.Violations = verdict.Fail, []result.Violation{{Kind: "lost"}}
 			r.Traffic.Faults = []traffic.Fault{{}}
 		case "leader-change":
 			r.Findings = []traffic.Finding{{Kind: "weak-pass", Warning: true, Text: "idle"}}
@@ -89,11 +89,11 @@ func TestChecklistPassesWithSkippedAndAcceptedIncidents(t *testing.T) {
 func TestOverloadedChecklistRunsFewerIncidentsAndEnds(t *testing.T) {
 	for overloads, want := range map[int32]string{2: "verdict=pass survived=13", 99: "verdict=unknown survived=12 failed=0"} {
 		var attempts atomic.Int32
-		dir, _ := executeChecklist(t, checklistRun{jobs: 4, play: func(name string) (*sim.Result, string, error) {
+		dir, _ := executeChecklist(t, checklistRun{jobs: 4, play: func(name string) (*result.Result, string, error) {
 			if name == "long-pause" && attempts.Add(1) <= overloads {
 				return nil, "", supervision.ErrOverloaded
 			}
-			return &sim.Result{Verdict: verdict.Pass}, "", nil
+			return &result.Result{Verdict: verdict.Pass}, "", nil
 		}})
 		wantInFile(t, filepath.Join(dir, "out"), "incidents 2 at a time", "incidents 1 at a time", want)
 	}

@@ -7,9 +7,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/chaos/result"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
-	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/distributed"
 	"odradek/sim/host"
 )
@@ -38,19 +39,19 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 	progress := cmdutil.NewProgress(command.ErrOrStderr(), int(member.Seeds))
 	differing := 0 // simulations that ran twice here with different hashes
 	examples := findingExamples{}
-	member.Run = func(ctx context.Context, part sim.Shard, known []sim.Record, publish func(sim.Record) error) error {
-		campaign := o.newCampaign(first, last, program)
-		campaign.Shard, campaign.Known = part, known
+	member.Run = func(ctx context.Context, part campaign.Shard, known []campaign.Record, publish func(campaign.Record) error) error {
+		c := o.newCampaign(first, last, program)
+		c.Shard, c.Known = part, known
 		var publishErr error
-		campaign.Done = func(seed uint64, r *sim.Result, err error) bool {
+		c.Done = func(seed uint64, r *result.Result, err error) bool {
 			printSimulation(out, seed, r, err)
 			o.addToJUnit(seed, r, err)
 			examples.add(r)
-			publishErr = publish(sim.RecordOf(seed, r, err))
+			publishErr = publish(campaign.RecordOf(seed, r, err))
 			progress.Step()
 			return publishErr == nil
 		}
-		tally := campaign.Run(ctx)
+		tally := c.Run(ctx)
 		for _, differs := range tally.Differ {
 			fmt.Fprintln(out, differs)
 			o.junit.addDifferent(differs.Seed, differs.String())

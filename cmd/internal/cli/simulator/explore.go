@@ -14,9 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/explore"
 	"odradek/sim/host"
 )
@@ -87,19 +89,19 @@ func (o *simOptions) runExploration(command *cobra.Command, program *host.Progra
 	out := command.OutOrStdout()
 	progress := cmdutil.NewProgress(command.ErrOrStderr(), o.explore)
 	start := time.Now()
-	var records []sim.Record
+	var records []campaign.Record
 	var saveErr error
 	mutated := 0
 	exploration := explore.Exploration{
 		First: o.seed, Universes: o.explore, Jobs: o.jobs, Program: program,
 		Draw: func(seed uint64) chaos.Plan { return o.generatePlan(seed, o.length) },
-		Run:  func(options sim.Options) (*sim.Result, error) { return runInterruptibly(command.Context(), options) },
+		Run:  func(options sim.Options) (*result.Result, error) { return runInterruptibly(command.Context(), options) },
 		Done: func(outcome explore.Outcome) bool {
 			if command.Context().Err() != nil { // An interrupted simulation has no result.
 				return false
 			}
 			u := &outcome.Universe
-			records = append(records, sim.RecordOf(uint64(u.Number), outcome.Result, outcome.Err))
+			records = append(records, campaign.RecordOf(uint64(u.Number), outcome.Result, outcome.Err))
 			if u.Parent > 0 {
 				mutated++
 			}
@@ -114,7 +116,7 @@ func (o *simOptions) runExploration(command *cobra.Command, program *host.Progra
 	if err := errors.Join(saveErr, dir.close()); err != nil {
 		return fmt.Errorf("--explore-dir: %w", err)
 	}
-	tally, _ := sim.Merge(records)
+	tally, _ := campaign.Merge(records)
 	for _, kind := range tally.Kinds() {
 		fmt.Fprintf(out, "%s: %s\n", kind, english.Plural(len(tally.ByKind[kind]), "simulation", ""))
 	}

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 	"odradek/sim/explore"
 )
 
@@ -23,7 +23,7 @@ func TestExplorationSavesInterestingPlans(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pass, fail := &sim.Result{Verdict: verdict.Pass}, &sim.Result{Verdict: verdict.Fail, Violations: []sim.Violation{{Kind: "two-leaders"}}}
+	pass, fail := &result.Result{Verdict: verdict.Pass}, &result.Result{Verdict: verdict.Fail, Violations: []result.Violation{{Kind: "two-leaders"}}}
 	outcomes := []explore.Outcome{
 		{Universe: explore.Universe{Number: 1, Plan: chaos.Draw(1)}, Result: pass, News: []string{"probe truncated x1", "controllers x1"}},
 		{Universe: explore.Universe{Number: 2, Plan: chaos.Draw(2)}, Result: pass},

@@ -13,9 +13,9 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/apps/findings"
 	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 	"odradek/sim/services"
 )
 
@@ -116,7 +116,7 @@ func (o *simOptions) pipelines() []chaos.Pipeline {
 type coverageTotals map[string]findings.Coverage
 
 // add adds the coverage of a result, which may be nil.
-func (t coverageTotals) add(r *sim.Result) {
+func (t coverageTotals) add(r *result.Result) {
 	if r == nil {
 		return
 	}
@@ -142,7 +142,7 @@ type findingExample struct {
 }
 
 // add adds the findings of a result, which may be nil.
-func (e findingExamples) add(r *sim.Result) {
+func (e findingExamples) add(r *result.Result) {
 	if r == nil {
 		return
 	}

@@ -7,9 +7,9 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/chaos/apps/traffic"
+	"odradek/chaos/result"
 	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 )
 
 func TestExpectIsStoredInThePlanAndInReplayCommands(t *testing.T) {
@@ -75,7 +75,7 @@ func TestCampaignShowsEachKindOfFindingOnce(t *testing.T) {
 	examples.add(nil)
 	for _, seed := range []uint64{5, 3} {
 		retry := traffic.Finding{Kind: "retry-duplicate", Warning: true, Text: "it retried", Advice: "Use idempotence."}
-		examples.add(&sim.Result{Seed: seed, Findings: []traffic.Finding{retry, retry}})
+		examples.add(&result.Result{Seed: seed, Findings: []traffic.Finding{retry, retry}})
 	}
 	var out strings.Builder
 	examples.print(&out)

@@ -9,7 +9,7 @@ import (
 
 	"odradek/chaos/apps/findings"
 	"odradek/chaos/apps/supervision"
-	"odradek/sim"
+	"odradek/chaos/result"
 	"odradek/sim/incidents"
 )
 
@@ -19,7 +19,7 @@ func isOutcome(err error) bool {
 }
 
 // printIncident prints the outcome of a single run, if its plan is that of an incident.
-func (a *appOptions) printIncident(out io.Writer, r *sim.Result) {
+func (a *appOptions) printIncident(out io.Writer, r *result.Result) {
 	if r.Plan.App == nil || r.Plan.App.Incident == nil {
 		return
 	}
@@ -43,7 +43,7 @@ func (a *appOptions) printIncident(out io.Writer, r *sim.Result) {
 
 // exitStatus returns the error with which a command exits after its only run, or after the error that
 // left it without a result. With --incident, that and the JUnit case are the same as in a checklist.
-func (a *appOptions) exitStatus(out io.Writer, report *junitReport, seed uint64, r *sim.Result, err error) error {
+func (a *appOptions) exitStatus(out io.Writer, report *junitReport, seed uint64, r *result.Result, err error) error {
 	incident, findErr := incidents.Find(a.incident)
 	switch {
 	case err != nil && (findErr != nil || !isOutcome(err)):

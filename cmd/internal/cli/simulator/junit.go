@@ -13,9 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/broker/base/junit"
+	"odradek/chaos/result"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/incidents"
 )
 
@@ -74,7 +75,7 @@ func suiteName(command *cobra.Command, args []string) string {
 
 // addRun adds the result of a run, or the error that left it without one. Unless the run passed, its
 // case has the story, the command that repeats it, and its output.
-func (j *junitReport) addRun(seed uint64, r *sim.Result, err error, replay, output string) {
+func (j *junitReport) addRun(seed uint64, r *result.Result, err error, replay, output string) {
 	if j.file == "" {
 		return
 	}
@@ -87,7 +88,7 @@ func (j *junitReport) addRun(seed uint64, r *sim.Result, err error, replay, outp
 		wall = r.Wall
 	}
 	fmt.Fprintf(&story, "replay with: %s\n", replay)
-	record := sim.RecordOf(seed, r, err)
+	record := campaign.RecordOf(seed, r, err)
 	c := seedCase(record, story.String())
 	c.Seconds = float64(wall.Milliseconds()) / 1000
 	if record.Verdict != verdict.Pass {
@@ -116,12 +117,12 @@ func (j *junitReport) addIncident(position uint64, o incidents.Outcome, wall tim
 }
 
 // addToJUnit adds a simulation to the report.
-func (o *simOptions) addToJUnit(seed uint64, r *sim.Result, err error) {
-	o.junit.addRun(seed, r, err, o.runCommand(&sim.Result{Seed: seed}), "")
+func (o *simOptions) addToJUnit(seed uint64, r *result.Result, err error) {
+	o.junit.addRun(seed, r, err, o.runCommand(&result.Result{Seed: seed}), "")
 }
 
 // addStored adds the record of a seed that ran earlier or elsewhere, unless the seed has a case.
-func (j *junitReport) addStored(record sim.Record) {
+func (j *junitReport) addStored(record campaign.Record) {
 	if _, known := j.seeds[record.Seed]; j.file != "" && !known {
 		j.seeds[record.Seed] = seedCase(record, "this is a stored result; run the seed alone for its story")
 	}
@@ -156,7 +157,7 @@ func (j *junitReport) write(cause error) error {
 	return nil
 }
 
-func seedCase(r sim.Record, text string) junit.Case {
+func seedCase(r campaign.Record, text string) junit.Case {
 	return newCase(fmt.Sprint("seed ", r.Seed), r.Verdict, strings.Join(slices.Concat(r.Kinds, r.Open), ", "), text)
 }
 

@@ -13,8 +13,9 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 func wantInFile(t *testing.T, name string, parts ...string) {
@@ -48,7 +49,7 @@ func TestJUnitPassesOnlyIfTheCampaignDoes(t *testing.T) {
 		{noGuest, pass + `{"seed":1,"verdict":"fail","kinds":["lost-write"]}`, `failures="1" errors="0"`, "lost-write"},
 	} {
 		results, report := filepath.Join(t.TempDir(), "results"), filepath.Join(t.TempDir(), "report")
-		header := sim.AppendResult(nil, sim.ResultsHeader{Version: sim.ResultsVersion, Guest: c.guest})
+		header := campaign.AppendResult(nil, campaign.ResultsHeader{Version: campaign.ResultsVersion, Guest: c.guest})
 		testutil.Must(t, os.WriteFile(results, append(header, c.records...), 0o644))
 		if err := executeQuietly(t.Context(), simCommand(nil, nil), "--merge", results, "--junit", report); (err == nil) != (c.records == pass) {
 			t.Errorf("%s: got error %#v, want one unless the campaign passed", c.records, err)
@@ -61,18 +62,18 @@ func TestJUnitPassesOnlyIfTheCampaignDoes(t *testing.T) {
 func TestUnfinishedChaosNeverLooksLikeAPass(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var c chaosResults
-	record := func(r sim.Result) {
-		_, err := c.record(io.Discard, r.Seed, "again", func(io.Writer) (*sim.Result, error) { return &r, nil })
+	record := func(r result.Result) {
+		_, err := c.record(io.Discard, r.Seed, "again", func(io.Writer) (*result.Result, error) { return &r, nil })
 		testutil.Must(t, err)
 	}
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	command := &cobra.Command{RunE: func(*cobra.Command, []string) error {
 		testutil.Must(t, errors.Join(c.reset(1), c.expect(&chaos.Plan{Seed: 4}, 6, "")))
-		record(sim.Result{Seed: 5, Verdict: verdict.Pass})
+		record(result.Result{Seed: 5, Verdict: verdict.Pass})
 		wantInFile(t, "results", `{"seed":5,"verdict":"pass"}`, `{"seed":4,"open":["the command did not finish"]}`)
 		wantInFile(t, "report", `tests="2" failures="0" errors="1"`)
-		record(sim.Result{Seed: 4, Verdict: verdict.Fail, Violations: []sim.Violation{{Kind: "lost", Words: "the story"}}})
+		record(result.Result{Seed: 4, Verdict: verdict.Fail, Violations: []result.Violation{{Kind: "lost", Words: "the story"}}})
 		interrupt()
 		return verdictError(verdict.Fail)
 	}}

@@ -7,7 +7,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/cmd/internal/cli/clitest"
-	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 func TestDescribePlan(t *testing.T) {
@@ -57,7 +57,7 @@ func TestSelectionFlags(t *testing.T) {
 func TestFailuresAreGroupedByKind(t *testing.T) {
 	var out bytes.Buffer
 	o := simOptions{length: 45 * time.Second}
-	o.printCampaignLines(&out, &sim.Tally{ByKind: map[string][]uint64{"lost-write": {3}, "unseen": {2, 5}}}, false)
+	o.printCampaignLines(&out, &campaign.Tally{ByKind: map[string][]uint64{"lost-write": {3}, "unseen": {2, 5}}}, false)
 	want := "unseen: 2 seeds; replay the first: bin/odradek sim --seed 2 --for 45s\nlost-write: 1 seed; replay the first: bin/odradek sim --seed 3 --for 45s\n"
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &out, want)

@@ -6,6 +6,7 @@ import (
 
 	"odradek/chaos/apps/findings"
 	"odradek/chaos/apps/report"
+	"odradek/chaos/result"
 	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/page"
@@ -13,7 +14,7 @@ import (
 )
 
 // writePage writes the page of a run, with the smallest failing plan if it was shrunk.
-func (o *simOptions) writePage(to io.Writer, result *sim.Result, seen *sim.Recording, shrunk *shrink.Outcome) error {
+func (o *simOptions) writePage(to io.Writer, result *result.Result, seen *sim.Recording, shrunk *shrink.Outcome) error {
 	run, err := page.Of(result, seen, o.replayCommand(result))
 	if err != nil {
 		return err

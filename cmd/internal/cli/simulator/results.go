@@ -17,13 +17,14 @@ import (
 	"odradek/broker/base/textfile"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 // resultsFile stores a campaign's outcomes, so that the campaign can be resumed and merged with
 // others.
 type resultsFile struct {
 	file  *os.File
-	known []sim.Record
+	known []campaign.Record
 	err   error // the first write error
 }
 
@@ -42,7 +43,7 @@ func (o *simOptions) openResults() (*resultsFile, error) {
 		return nil, err
 	}
 	r := &resultsFile{file: file}
-	before, known, intactBytes, err := sim.ReadResults(file)
+	before, known, intactBytes, err := campaign.ReadResults(file)
 	switch {
 	case err == nil && intactBytes == 0:
 		r.write(header)
@@ -59,7 +60,7 @@ func (o *simOptions) openResults() (*resultsFile, error) {
 }
 
 // resume keeps the stored records, except a last one that marks an interrupt: its seed has not run.
-func (r *resultsFile) resume(stored []sim.Record, intactBytes int64) error {
+func (r *resultsFile) resume(stored []campaign.Record, intactBytes int64) error {
 	r.known = stored
 	if last := len(stored) - 1; last >= 0 && slices.Contains(stored[last].Open, errInterrupted.Error()) {
 		text := make([]byte, intactBytes)
@@ -76,7 +77,7 @@ func (r *resultsFile) resume(stored []sim.Record, intactBytes int64) error {
 func (r *resultsFile) markInterrupt(c *sim.Campaign, ran map[uint64]bool) {
 	for seed := c.First; seed >= c.First && seed <= c.Last; seed++ {
 		if hasSeed(c, seed) && !ran[seed] {
-			r.write(sim.RecordOf(seed, nil, errInterrupted))
+			r.write(campaign.RecordOf(seed, nil, errInterrupted))
 			return
 		}
 	}
@@ -104,8 +105,8 @@ func (r *resultsFile) resumeAt(intactBytes int64) error {
 }
 
 // resultsHeader returns the parameters that all outcomes of the campaign share.
-func (o *simOptions) resultsHeader() (header sim.ResultsHeader, err error) {
-	header = sim.ResultsHeader{Version: sim.ResultsVersion, For: o.length.String(), Standard: o.standard, Migration: o.migration, Tiered: o.tiered}
+func (o *simOptions) resultsHeader() (header campaign.ResultsHeader, err error) {
+	header = campaign.ResultsHeader{Version: campaign.ResultsVersion, For: o.length.String(), Standard: o.standard, Migration: o.migration, Tiered: o.tiered}
 	if o.app.file != nil {
 		parts := []any{o.app.file.App, o.app.spec}
 		if !reflect.ValueOf(o.app.file.External).IsZero() { // results of earlier releases stay valid
@@ -134,7 +135,7 @@ func (r *resultsFile) write(line any) {
 	if r.file == nil || r.err != nil {
 		return
 	}
-	_, r.err = r.file.Write(sim.AppendResult(nil, line))
+	_, r.err = r.file.Write(campaign.AppendResult(nil, line))
 }
 
 func (r *resultsFile) close() error {
@@ -146,14 +147,14 @@ func (r *resultsFile) close() error {
 
 // merge combines results files and prints their summary.
 func (o *simOptions) merge(command *cobra.Command) error {
-	var all []sim.Record
-	var first sim.ResultsHeader
+	var all []campaign.Record
+	var first campaign.ResultsHeader
 	for i, name := range o.mergeFiles {
 		file, err := textfile.Open(name)
 		if err != nil {
 			return err
 		}
-		header, records, _, err := sim.ReadResults(file)
+		header, records, _, err := campaign.ReadResults(file)
 		if err = errors.Join(err, file.Close()); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -174,15 +175,15 @@ func (o *simOptions) merge(command *cobra.Command) error {
 	}
 	if o.mergesChaos { // Real runs of a seed may differ. The first record counts, so it must be the worst.
 		rank := map[verdict.Verdict]int{verdict.Fail: -1, verdict.Pass: 1}
-		slices.SortStableFunc(all, func(a, b sim.Record) int { return rank[a.Verdict] - rank[b.Verdict] })
+		slices.SortStableFunc(all, func(a, b campaign.Record) int { return rank[a.Verdict] - rank[b.Verdict] })
 	}
 	return o.summarizeMerged(command.OutOrStdout(), all, false)
 }
 
 // summarizeMerged prints the summary of outcomes from several machines. See summarize for
 // inconclusive.
-func (o *simOptions) summarizeMerged(out io.Writer, all []sim.Record, inconclusive bool) error {
-	tally, different := sim.Merge(all)
+func (o *simOptions) summarizeMerged(out io.Writer, all []campaign.Record, inconclusive bool) error {
+	tally, different := campaign.Merge(all)
 	for _, r := range all {
 		o.junit.addStored(r)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/services"
 )
 
@@ -26,7 +27,7 @@ func TestCampaignManifestMatchesFlags(t *testing.T) {
 	if err := command.ParseFlags(arguments); err != nil || len(arguments) != 4 {
 		t.Fatalf("got the arguments %q and error %v, want four valid flags", arguments, err)
 	}
-	shard, err := sim.ParseShard(command.Flag("shard").Value.String())
+	shard, err := campaign.ParseShard(command.Flag("shard").Value.String())
 	if err != nil || shard.Of != 16 {
 		t.Errorf("got shard %+v and error %v, want one of 16", shard, err)
 	}
@@ -48,8 +49,8 @@ func TestResultsFileResumesOnlyTheSameCampaign(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first.write(sim.Record{Seed: 7, Verdict: "pass"})
-	first.markInterrupt(&sim.Campaign{First: 6, Last: 20, Shard: sim.Shard{Index: 1, Of: 2}}, map[uint64]bool{7: true})
+	first.write(campaign.Record{Seed: 7, Verdict: "pass"})
+	first.markInterrupt(&sim.Campaign{First: 6, Last: 20, Shard: campaign.Shard{Index: 1, Of: 2}}, map[uint64]bool{7: true})
 	wantInFile(t, o.resultsFile, `{"seed":9,"open":["interrupted"]}`)
 	if err := first.close(); err != nil {
 		t.Fatal(err)
@@ -58,7 +59,7 @@ func TestResultsFileResumesOnlyTheSameCampaign(t *testing.T) {
 	if err != nil || len(second.known) != 1 || second.known[0].Seed != 7 {
 		t.Fatalf("reopening: got %+v and error %v, want the result of seed 7", second, err)
 	}
-	second.write(sim.Record{Seed: 9, Verdict: "fail"})
+	second.write(campaign.Record{Seed: 9, Verdict: "fail"})
 	wantInFile(t, o.resultsFile, `"pass"}`+"\n"+`{"seed":9,"verdict":"fail"}`)
 	if err := second.close(); err != nil {
 		t.Fatal(err)

@@ -20,14 +20,14 @@ import (
 
 // shrinkPlan minimizes a failing plan and writes the result to a file. It returns nil without
 // --shrink, or if the simulation did not fail.
-func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, failing *sim.Result) (*shrink.Outcome, error) {
+func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, failing *result.Result) (*shrink.Outcome, error) {
 	if !o.shrink || failing.Verdict != verdict.Fail {
 		return nil, nil
 	}
 	progress, done := shrinkProgress(command.ErrOrStderr(), cmp.Or(o.shrinkRuns, shrink.RunsMax))
 	search := &shrink.Search{
 		Failing: failing, Jobs: o.jobs, RunsMax: o.shrinkRuns,
-		Run: func(plan chaos.Plan) (*sim.Result, error) {
+		Run: func(plan chaos.Plan) (*result.Result, error) {
 			return runInterruptibly(command.Context(), sim.Options{
 				Plan: plan, Program: options.Program, Older: options.Older, Services: options.Services, External: options.External, Coverage: options.Coverage,
 			})

@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 )
 
 // --shrink explains why a passing run is not shrunk. The last line and the exit code are unchanged.
 func TestShrinkExplainsPassingRun(t *testing.T) {
 	for _, o := range []simOptions{{shrink: true}, {shrink: true, writePlan: "least.json"}, {}} {
 		var out bytes.Buffer
-		if err := o.conclude(&out, &sim.Result{Seed: 3, Verdict: verdict.Pass}, nil); err != nil {
+		if err := o.conclude(&out, &result.Result{Seed: 3, Verdict: verdict.Pass}, nil); err != nil {
 			t.Error(err)
 		}
 		text := out.String()

@@ -18,11 +18,13 @@ import (
 	"odradek/broker/base/quote"
 	"odradek/chaos"
 	"odradek/chaos/apps/external"
+	"odradek/chaos/result"
 	"odradek/chaos/scenarios"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/coverage"
 	"odradek/sim/host"
 	"odradek/sim/shrink"
@@ -110,7 +112,6 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags.StringVar(&o.resultsFile, "results", "", "keep a campaign's results in this file and skip seeds that have one, so that an interrupted campaign continues")
 	flags.StringSliceVar(&o.mergeFiles, "merge", nil, "combine the results files of several shards, FILE,…, and run nothing")
 	flags.StringVar(&o.topic, "distribute", "", "distribute a campaign over all machines that name this topic on the same Kafka-compatible cluster; an interrupted campaign continues")
-	flags.StringVar(&o.topic, "crew", "", "deprecated name of --distribute")
 	o.topicServers = remote.BootstrapFlags(command)
 	flags.IntVar(&o.explore, "explore", 0, "run this many simulations, from --seed on, with plans that exercise every broker feature; later plans reuse the faults of those that reach new states")
 	flags.StringVar(&o.exploreDir, "explore-dir", "explored", "directory for the plans that failed or reached something new, and a list of what was new")
@@ -127,16 +128,16 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	for _, other := range []string{"standard", "migration", "explore"} {
 		command.MarkFlagsMutuallyExclusive("services", other)
 	}
-	for _, other := range []string{"plan", "for", "standard", "old-guest", "explore", "merge", "results", "distribute", "crew"} {
+	for _, other := range []string{"plan", "for", "standard", "old-guest", "explore", "merge", "results", "distribute"} {
 		command.MarkFlagsMutuallyExclusive("scenario", other)
 	}
-	for _, other := range []string{"plan", "standard", "scenario", "app", "old-guest", "explore", "merge", "distribute", "crew"} {
+	for _, other := range []string{"plan", "standard", "scenario", "app", "old-guest", "explore", "merge", "distribute"} {
 		command.MarkFlagsMutuallyExclusive("migration", other)
 		command.MarkFlagsMutuallyExclusive("tiered", other)
 	}
 	command.MarkFlagsMutuallyExclusive("tiered", "migration", "services")
 	for _, other := range []string{"shard", "results", "merge", "explore", "plan"} {
-		command.MarkFlagsMutuallyExclusive("distribute", "crew", other)
+		command.MarkFlagsMutuallyExclusive("distribute", other)
 	}
 	for _, single := range []string{"write-plan", "trace", "requests", "history", "log", "log-level", "report", "shrink", "follow"} {
 		command.MarkFlagsMutuallyExclusive("seeds", single)
@@ -145,7 +146,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	for _, other := range []string{"seeds", "plan", "merge", "shard", "results", "rerun", "app", "old-guest"} {
 		command.MarkFlagsMutuallyExclusive("explore", other)
 	}
-	for _, other := range []string{"explore", "distribute", "crew", "merge", "results", "old-guest"} {
+	for _, other := range []string{"explore", "distribute", "merge", "results", "old-guest"} {
 		command.MarkFlagsMutuallyExclusive("coverage", other)
 	}
 	o.at.register(command)
@@ -392,7 +393,7 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 	if err != nil {
 		return err
 	}
-	if _, err := record.Write(sim.AppendResult(nil, sim.RecordOf(plan.Seed, result, nil))); err != nil {
+	if _, err := record.Write(campaign.AppendResult(nil, campaign.RecordOf(plan.Seed, result, nil))); err != nil {
 		return err
 	}
 	if err := o.explainFailure(command, options, result); err != nil {
@@ -420,8 +421,8 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 
 // runInterruptibly calls sim.Run, but returns early when ctx is done. The simulation is then
 // abandoned, because the program is about to exit.
-func runInterruptibly(ctx context.Context, options sim.Options) (*sim.Result, error) {
-	return interruptibly(ctx, func() (*sim.Result, error) { return sim.Run(options) })
+func runInterruptibly(ctx context.Context, options sim.Options) (*result.Result, error) {
+	return interruptibly(ctx, func() (*result.Result, error) { return sim.Run(options) })
 }
 
 // interruptibly calls run, and abandons it when ctx is done.
@@ -444,7 +445,7 @@ func interruptibly[T any](ctx context.Context, run func() (*T, error)) (*T, erro
 }
 
 // printLines prints a simulation's result and, unless it passed, how to replay it.
-func (o *simOptions) printLines(out io.Writer, result *sim.Result) {
+func (o *simOptions) printLines(out io.Writer, result *result.Result) {
 	for _, fault := range result.Faults {
 		printFault(out, fault)
 	}
@@ -471,7 +472,7 @@ func (o *simOptions) printLines(out io.Writer, result *sim.Result) {
 }
 
 // conclude prints the results of --why and --shrink and the last line, and returns the exit status.
-func (o *simOptions) conclude(out io.Writer, result *sim.Result, shrunk *shrink.Outcome) error {
+func (o *simOptions) conclude(out io.Writer, result *result.Result, shrunk *shrink.Outcome) error {
 	o.printWhy(out, result)
 	switch {
 	case shrunk != nil:
@@ -487,7 +488,7 @@ func (o *simOptions) conclude(out io.Writer, result *sim.Result, shrunk *shrink.
 }
 
 // printActivity prints what the brokers and the built-in clients did.
-func printActivity(out io.Writer, result *sim.Result) {
+func printActivity(out io.Writer, result *result.Result) {
 	fmt.Fprintf(out, "%s host calls, %d sends acknowledged\n", humanize.Comma(int64(result.Calls)), result.Acked)
 	if len(result.Reached) > 0 {
 		fmt.Fprintf(out, "rare states reached: %s\n", strings.Join(result.Reached, ", "))
@@ -512,12 +513,12 @@ func printFault(out io.Writer, fault chaos.Outcome) {
 	fmt.Fprintln(out)
 }
 
-func (o *simOptions) replayCommand(result *sim.Result) string {
+func (o *simOptions) replayCommand(result *result.Result) string {
 	return o.runCommand(result) + " --report run.html --history run.history --log run.log"
 }
 
 // runCommand returns the command line that repeats a simulation, without any output files.
-func (o *simOptions) runCommand(result *sim.Result) string {
+func (o *simOptions) runCommand(result *result.Result) string {
 	return fmt.Sprintf("%s sim %s%s%s%s", programPath(), o.selectionFlags(result.Seed), o.guestFlag(), o.app.flags(), o.why.branchFlag())
 }
 

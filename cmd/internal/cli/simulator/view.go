@@ -8,9 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/chaos/result"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
+	"odradek/sim/campaign"
 	"odradek/sim/summary"
 )
 
@@ -53,7 +55,7 @@ func (o *simOptions) summarizes(out io.Writer) bool {
 	return ok && cmdutil.IsTerminal(file) && o.app.source == "" && !o.mergesApp
 }
 
-func (o *simOptions) printSummary(out io.Writer, result *sim.Result, seen *sim.Recording) {
+func (o *simOptions) printSummary(out io.Writer, result *result.Result, seen *sim.Recording) {
 	out = cmdutil.Escaped(out)
 	summary.Run(out, result, seen, o.planKind())
 	o.follow.print(out, result.Traffic)
@@ -67,7 +69,7 @@ func (o *simOptions) printSummary(out io.Writer, result *sim.Result, seen *sim.R
 	}
 }
 
-func (o *simOptions) printCampaignSummary(out io.Writer, tally *sim.Tally, generated bool) {
+func (o *simOptions) printCampaignSummary(out io.Writer, tally *campaign.Tally, generated bool) {
 	summary.Campaign(out, tally, o.seedCommand)
 	if generated {
 		summary.RareStates(out, tally)

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"odradek/broker/base/testutil"
-	"odradek/sim"
+	"odradek/sim/campaign"
 )
 
 func TestViewChangesEverythingButTheLastLine(t *testing.T) {
 	results := filepath.Join(t.TempDir(), "results")
-	header := sim.AppendResult(nil, sim.ResultsHeader{Version: sim.ResultsVersion, Guest: "g"})
+	header := campaign.AppendResult(nil, campaign.ResultsHeader{Version: campaign.ResultsVersion, Guest: "g"})
 	testutil.Must(t, os.WriteFile(results, append(header, `{"seed":1,"verdict":"pass","checks":{"passed":["unseen"]}}`...), 0o644))
 	for view, start := range map[string]string{"": "checks that passed", "--view=lines": "checks that passed", "--view=summary": "1 of 1 seed passed"} {
 		var out strings.Builder

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/linearizability/verdict"
 	"odradek/reports"
@@ -79,7 +80,7 @@ func (w *whyOptions) branchFlag() string {
 
 // explainFailure runs the search of --why, if the simulation has failed. options are those of that
 // simulation, and must include a recording.
-func (o *simOptions) explainFailure(command *cobra.Command, options sim.Options, failing *sim.Result) (err error) {
+func (o *simOptions) explainFailure(command *cobra.Command, options sim.Options, failing *result.Result) (err error) {
 	if !o.why.enabled || failing.Verdict != verdict.Fail {
 		return nil
 	}
@@ -89,7 +90,7 @@ func (o *simOptions) explainFailure(command *cobra.Command, options sim.Options,
 	var mu sync.Mutex // guards progress
 	o.why.explanation, err = explain.Explain(explain.Options{
 		Failing: failing, Recording: options.Recording, Runs: o.why.runs, Jobs: o.jobs,
-		Run: func(branch sim.Options) (*sim.Result, error) {
+		Run: func(branch sim.Options) (*result.Result, error) {
 			own := options
 			own.Plan, own.StopOn, own.Recording = branch.Plan, branch.StopOn, branch.Recording
 			result, err := runInterruptibly(command.Context(), own)
@@ -103,7 +104,7 @@ func (o *simOptions) explainFailure(command *cobra.Command, options sim.Options,
 }
 
 // printWhy prints the result of --why, or why there is none. For a branch, it prints what it is.
-func (o *simOptions) printWhy(out io.Writer, result *sim.Result) {
+func (o *simOptions) printWhy(out io.Writer, result *result.Result) {
 	switch branch := result.Plan.Branch; {
 	case o.why.explanation != nil:
 		o.why.explanation.Print(cmdutil.Escaped(out), o.runCommand(result))
@@ -117,7 +118,7 @@ func (o *simOptions) printWhy(out io.Writer, result *sim.Result) {
 }
 
 // whyPage returns the result of --why for the report, or nil.
-func (o *simOptions) whyPage(result *sim.Result) *reports.Why {
+func (o *simOptions) whyPage(result *result.Result) *reports.Why {
 	if o.why.explanation == nil {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
+	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/sim"
 )
 
 func TestWhyFlagsAreRejectedBeforeAnythingRuns(t *testing.T) {
@@ -38,7 +38,7 @@ func TestBranchIsPartOfSavedPlanAndReplayCommand(t *testing.T) {
 	branch, err := chaos.ParseBranch("12.5s/3")
 	testutil.Must(t, err)
 	o := &simOptions{seed: 2, length: chaos.RunDefault, why: whyOptions{branch: &branch}}
-	if got := o.replayCommand(&sim.Result{Seed: 2}); !strings.Contains(got, " --seed 2 --branch 12.5s/3 ") {
+	if got := o.replayCommand(&result.Result{Seed: 2}); !strings.Contains(got, " --seed 2 --branch 12.5s/3 ") {
 		t.Errorf("got the replay command %q, want one with the branch", got)
 	}
 	_, name := savePlan(t, o)
@@ -50,7 +50,7 @@ func TestBranchIsPartOfSavedPlanAndReplayCommand(t *testing.T) {
 
 func TestWhyExplainsPassingRun(t *testing.T) {
 	var out bytes.Buffer
-	(&simOptions{why: whyOptions{enabled: true}}).printWhy(&out, &sim.Result{Verdict: verdict.Pass})
+	(&simOptions{why: whyOptions{enabled: true}}).printWhy(&out, &result.Result{Verdict: verdict.Pass})
 	if want := "nothing to explain: the verdict is pass"; !strings.HasPrefix(out.String(), want) {
 		t.Errorf("got %q, want %q", &out, want)
 	}

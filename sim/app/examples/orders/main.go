@@ -1,6 +1,6 @@
 // Command orders processes orders, with a bug that simulations find: its workers commit offsets
 // before the orders are processed, so an order is lost if its worker dies in between. With the
-// argument "fixed", they commit afterwards. Its former name, "mended", is deprecated.
+// argument "fixed", they commit afterwards.
 //
 //	odradek sim --app sim/app/examples/orders --seeds 1..20
 //	odradek sim --app sim/app/examples/orders --seeds 1..20 --app-arg fixed
@@ -32,7 +32,7 @@ func main() {
 		if a.Instance == 1 {
 			return sell(ctx, a)
 		}
-		return work(ctx, a, slices.Contains(a.Args, "fixed") || slices.Contains(a.Args, "mended"))
+		return work(ctx, a, slices.Contains(a.Args, "fixed"))
 	})
 }
 

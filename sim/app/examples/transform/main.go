@@ -1,7 +1,6 @@
 // Command transform is a pipeline with a bug that simulations find: it reads, transforms, writes
 // and commits without a transaction, so records are written twice if an instance dies before it
-// commits. With the argument "fixed", it uses transactions. Its former name, "mended", is
-// deprecated.
+// commits. With the argument "fixed", it uses transactions.
 //
 //	odradek sim --app sim/app/examples/transform --seeds 1..20
 //	odradek sim --app sim/app/examples/transform --seeds 1..20 --app-arg fixed
@@ -34,7 +33,7 @@ func main() {
 		switch {
 		case a.Instance == 1:
 			return feed(ctx, a)
-		case slices.Contains(a.Args, "fixed"), slices.Contains(a.Args, "mended"):
+		case slices.Contains(a.Args, "fixed"):
 			return transact(ctx, a)
 		}
 		return transform(ctx, a)
