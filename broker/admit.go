@@ -99,7 +99,7 @@ func (b *Broker) unmetCondition(l config.Listener, host netip.Addr, hasCertifica
 // such limits as allow lists and deny lists. If the client's address is unknown, the client is
 // blocked if any address has a limit of zero.
 func (b *Broker) isBlocked(host netip.Addr) bool {
-	_, limit, overrides := b.layers(b.controller.Current()).ConnectionLimits()
+	_, limit, overrides := b.layers(b.controller.Image()).ConnectionLimits()
 	if own, ok := overrides[host.String()]; ok {
 		limit = own
 	}

@@ -22,6 +22,6 @@ func (b *Broker) authorizer() *acl.Authorizer {
 		options.SuperUsers = append(options.SuperUsers, user)
 	}
 	a := acl.NewAuthorizer(options, b.loggers.Logger("authorizer"))
-	b.controller.Watch(a.Apply)
+	b.controller.Subscribe(a.Apply)
 	return a
 }

@@ -97,7 +97,7 @@ const shareStartTimeout = 5 * time.Second
 // shareStart returns the start offset of a share-partition, or -1 if it has none. It does not retry,
 // because that would delay the other shards of the request. The backup retries a failed shard.
 func (b *Broker) shareStart(ctx context.Context, key state.Key) (int64, error) {
-	if b.controller.Current().TopicByID(key.Topic) == nil {
+	if b.controller.Image().TopicByID(key.Topic) == nil {
 		return -1, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, shareStartTimeout)

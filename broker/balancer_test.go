@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
-	"odradek/broker/metadata"
 )
 
 // In a healthy cluster, replicas move to nodes that have fewer, but only after an operator's
@@ -27,7 +26,7 @@ func TestBalancerEvensOutReplicaCounts(t *testing.T) {
 	}
 	on := func() map[int32]int {
 		replicas := map[int32]int{}
-		for _, p := range c.image().Topics["t"].Partitions {
+		for _, p := range c.image().Topic("t").Partitions {
 			for _, id := range p.Replicas {
 				replicas[id]++
 			}
@@ -36,7 +35,7 @@ func TestBalancerEvensOutReplicaCounts(t *testing.T) {
 	}
 	eventually(t, "each node has two replicas", func() bool { n := on(); return len(n) == 3 && n[1] == 2 && n[2] == 2 && n[3] == 2 })
 	eventually(t, "the balancer's bookkeeping is removed", func() bool {
-		return c.image().Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}][config.MovingReplicas] == ""
+		return c.image().TopicConfig("t")[config.MovingReplicas] == ""
 	})
 }
 

@@ -16,7 +16,7 @@ func (b *Broker) CatchingUp() error {
 	if err := b.Unready(); err != nil {
 		return err
 	}
-	return b.catchUp.check(b.controller.Current(), b.node.ID)
+	return b.catchUp.check(b.controller.Image(), b.node.ID)
 }
 
 // catchUp tracks this node's replicas that have not been seen in their ISR since the node started

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // Each case checks node 3 against a sequence of states of one partition.
@@ -36,7 +37,7 @@ func TestCatchUpWaitsUntilEachReplicaWasInSync(t *testing.T) {
 			img := metadata.NewImage()
 			if s.partition != nil {
 				topic := &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{s.partition}}
-				img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+				metadatatest.SetTopic(img, topic)
 			}
 			if err := c.check(img, 3); (err != nil) != s.waits {
 				t.Errorf("%s, step %d: check returned %v, want an error: %v", name, i, err, s.waits)

@@ -112,7 +112,7 @@ func warnOfBudgets(logger *slog.Logger, budgets []clientload.Budget) {
 
 func (b *Broker) stateUsage() (u budget.Usage) {
 	b.handler.AddUsage(&u) // first, because its partitions move to the metadata
-	u[budget.Partitions].Add(replicaCount(b.controller.Current(), b.node.ID), 0)
+	u[budget.Partitions].Add(replicaCount(b.controller.Image(), b.node.ID), 0)
 	for _, p := range b.replicas.Partitions() {
 		if log := p.Log(); log != nil {
 			if b.state.scarce {
@@ -147,7 +147,7 @@ func replicaCount(img *metadata.Image, node int32) int {
 // releaseReplicas returns a metadata subscriber that frees the budget of deleted and moved replicas.
 // Clients don't retry a rejected topic, so this can't wait for the next measurement.
 func (b *Broker) releaseReplicas() func(*metadata.Image, *metadata.Delta) {
-	before := metadata.NewIndexedImage()
+	before := metadata.NewImage()
 	hosts := func(p *metadata.Partition) bool { return p != nil && slices.Contains(p.Replicas, b.node.ID) }
 	return func(img *metadata.Image, delta *metadata.Delta) {
 		own, all := 0, 0

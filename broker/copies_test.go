@@ -160,7 +160,7 @@ func TestDeclaredCopyLeavesTheObjectStoreAndMirrors(t *testing.T) {
 		})
 		s.write("t", 0, 5)
 		s.write("t", 5, 10)
-		id := m.image().Topics["t"].ID
+		id := m.image().Topic("t").ID
 		s.await("records are tiered", func() bool { return !m.image().Tier(id, 0).Empty() })
 		s.onCopy([]int{1}, func(copies *site) {
 			copied := copies.addCopy(m)

@@ -98,8 +98,8 @@ func TestCordonedDirectoriesAcceptNoNewReplicas(t *testing.T) {
 		return c.brokers[2].controller.Image().Brokers[1].Cordoned
 	})
 	testutil.Must(t, admintest.CreateTopic(ctx, client, admintest.Topic("elsewhere", 5, 1)))
-	eventually(t, "the topic is known", func() bool { return c.brokers[2].controller.Image().Topics["elsewhere"] != nil })
-	for _, p := range c.brokers[2].controller.Image().Topics["elsewhere"].Partitions {
+	eventually(t, "the topic is known", func() bool { return c.brokers[2].controller.Image().Topic("elsewhere") != nil })
+	for _, p := range c.brokers[2].controller.Image().Topic("elsewhere").Partitions {
 		if p.Replicas[0] != 2 {
 			t.Errorf("replicas = %v, want node 2 because node 1 is cordoned", p.Replicas)
 		}

@@ -223,7 +223,7 @@ func (m *machine) image() *metadata.Image { return m.broker.Controller().Image()
 
 // partition returns the state of the first partition of a topic, as the node knows it.
 func (m *machine) partition(topic string) *metadata.Partition {
-	return m.image().Topics[topic].Partition(0)
+	return m.image().Topic(topic).Partition(0)
 }
 
 // voters returns the IDs of the quorum's voters, as the node knows them.

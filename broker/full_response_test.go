@@ -31,7 +31,7 @@ func fillPartitions(s *site, partitions int32, valueBytes int) {
 // fetchPartitions fetches the first partitions of t from their start, and returns how many have records.
 func fetchPartitions(m *machine, partitions, responseMax, partitionMax int32) (returned int) {
 	topic := kmsg.NewFetchRequestTopic()
-	topic.Topic, topic.TopicID = "t", m.image().Topics["t"].ID
+	topic.Topic, topic.TopicID = "t", m.image().Topic("t").ID
 	for index := range partitions {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition, p.PartitionMaxBytes = index, partitionMax

@@ -39,7 +39,7 @@ func (g *groups) updateSize(id metadata.UUID, img *metadata.Image) bool {
 func (b *Broker) openGroups() {
 	c := b.node.Groups
 	cfg := group.ConfigOf(c)
-	cfg.NewID, cfg.Image, cfg.Consumer.Times = func() string { return uuid.New().String() }, b.controller.Current, b.consumerTimes
+	cfg.NewID, cfg.Image, cfg.Consumer.Times = func() string { return uuid.New().String() }, b.controller.Image, b.consumerTimes
 	cfg.Share = group.ShareConfig{SizeMax: int(b.node.Shares.GroupSizeMax), Times: b.shareTimes}
 	cfg.Streams = group.StreamsConfig{SizeMax: int(b.node.StreamsSizeMax), Times: b.streamsTimes}
 	cfg.Report = groupReporter(b.loggers.Logger("groups"))
@@ -73,14 +73,14 @@ func groupReporter(logger *slog.Logger) func(id, message string, args ...any) {
 // consumerTimes returns the timeouts of a consumer group (KIP-848), with the broker's values as
 // defaults.
 func (b *Broker) consumerTimes(id string) config.ConsumerTimes {
-	img := b.controller.Current()
+	img := b.controller.Image()
 	return b.layers(img).ConsumerTimes(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }
 
 // streamsTimes returns the timeouts of a streams group (KIP-1071), with the broker's values as
 // defaults.
 func (b *Broker) streamsTimes(id string) config.StreamsGroup {
-	img := b.controller.Current()
+	img := b.controller.Image()
 	return b.layers(img).StreamsGroup(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }
 

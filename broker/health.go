@@ -90,7 +90,7 @@ func (b *Broker) unhealthy() error {
 // mostAreUnhealthy reports whether the brokers have a common problem. They then stay ready, so that a
 // load balancer does not remove them all.
 func (b *Broker) mostAreUnhealthy() bool {
-	image, verdicts := b.controller.Current(), b.controller.Standing().Verdicts
+	image, verdicts := b.controller.Image(), b.controller.Standing().Verdicts
 	var active, unhealthy int
 	for id := range image.Brokers {
 		if !image.Active(id) {

@@ -281,7 +281,7 @@ func TestDeadReverseConnectionsAreReplaced(t *testing.T) {
 		}
 		c.mu.Unlock()
 		c.changeMetadata()
-		if time.Sleep(time.Minute); c.brokers[4].controller.Current().Topic("t") == nil {
+		if time.Sleep(time.Minute); c.brokers[4].controller.Image().Topic("t") == nil {
 			t.Error("node 4 receives no metadata after its connections have died")
 		}
 	})
@@ -322,7 +322,7 @@ func TestDedicatedControllerThatBrokersDoNotReachStepsDown(t *testing.T) {
 						leader = id
 					}
 				}
-				alive := func() bool { image := c.brokers[leader].controller.Current(); return image.Alive(5) && image.Alive(6) }
+				alive := func() bool { image := c.brokers[leader].controller.Image(); return image.Alive(5) && image.Alive(6) }
 				if test.stoppedStandby > 0 {
 					c.brokers[(leader+test.stoppedStandby-1)%3+1].Close()
 					time.Sleep(20 * time.Second)
@@ -380,7 +380,7 @@ func TestControllerYieldsForBrokersWithoutAReachableAddress(t *testing.T) {
 		})
 		for second := range 30 {
 			time.Sleep(time.Second)
-			if image := c.brokers[leader].controller.Current(); !image.Alive(4) || !image.Alive(5) || !image.Alive(6) {
+			if image := c.brokers[leader].controller.Image(); !image.Alive(4) || !image.Alive(5) || !image.Alive(6) {
 				t.Fatalf("a broker is fenced after %d s", second)
 			}
 		}

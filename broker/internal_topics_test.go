@@ -10,6 +10,7 @@ import (
 	"odradek/broker/api"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // A single node can host groups immediately. When more nodes join it, the offsets topic grows to
@@ -35,7 +36,7 @@ func TestInternalTopicsGainReplicasWhenNodesJoin(t *testing.T) {
 		c.start(id, []config.Property{{Key: "process.roles", Value: "broker"}, {Key: "offsets.topic.num.partitions", Value: strconv.Itoa(id)}})
 	}
 	eventually(t, "three replicas are in sync", func() bool {
-		for _, p := range c.image().Topics[api.GroupTopic].Partitions {
+		for _, p := range c.image().Topic(api.GroupTopic).Partitions {
 			if len(p.ISR) != 3 || p.Reassigning() {
 				return false
 			}
@@ -62,7 +63,7 @@ func TestLacksReplicasOnlyIfNodesAreAvailable(t *testing.T) {
 	if !lacksReplicas(img, topic, 3) || lacksReplicas(img, topic, 1) {
 		t.Error("with two nodes, want lacksReplicas to be true for factor 3 and false for factor 1")
 	}
-	img.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}] = map[string]string{config.ReplicationGoal: "3"}
+	metadatatest.SetTopicConfig(img, "t", map[string]string{config.ReplicationGoal: "3"})
 	if lacksReplicas(img, topic, 3) {
 		t.Error("lacksReplicas = true for a topic that grows automatically, want false")
 	}

@@ -45,7 +45,7 @@ func (b *Broker) storeOutcome(names *keptNames, e txn.Ending) error {
 	if e.Bumped {
 		outcome.Epoch, startMs = outcome.Epoch-1, startMs-deletionLagMs
 	}
-	byName := names.of(b.controller.Current())
+	byName := names.of(b.controller.Image())
 	for i, partition := range e.Partitions {
 		if i > 0 && partition.Topic == e.Partitions[i-1].Topic {
 			continue

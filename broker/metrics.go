@@ -90,7 +90,7 @@ func (b *Broker) Unready() error {
 	default:
 		return b.notReady()
 	}
-	self := b.controller.Current().Brokers[b.node.ID]
+	self := b.controller.Image().Brokers[b.node.ID]
 	switch {
 	case b.stopping.Load():
 		return errStopping
@@ -246,7 +246,7 @@ func (b *Broker) measureProblems(m *metrics.Measures) {
 // openLag creates the meter for consumer group lag.
 func (b *Broker) openLag() {
 	b.metrics.lag = lag.New(lag.Config{
-		NodeID: b.node.ID, Net: b.nodesNet, ClientID: private.Lag.ClientID(b.node.ID), Image: b.controller.Current,
+		NodeID: b.node.ID, Net: b.nodesNet, ClientID: private.Lag.ClientID(b.node.ID), Image: b.controller.Image,
 		Committed: func(visit func(lag.Committed) bool) {
 			more := true
 			b.groups.View(func(m *group.Machine) {
@@ -259,7 +259,7 @@ func (b *Broker) openLag() {
 					more = more && visit(lag.Committed{Group: group, Topic: topic, Partition: partition, Offset: backlog.NoCommit})
 				})
 			})
-			img := b.controller.Current()
+			img := b.controller.Image()
 			b.shares.states.View(func(m *state.Machine) {
 				m.EachStarted(func(key state.Key, start int64, complete int32) {
 					if topic := img.TopicByID(key.Topic); topic != nil {

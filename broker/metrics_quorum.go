@@ -15,7 +15,7 @@ import (
 const quorumStateTimeout = time.Second
 
 func (b *Broker) measureQuorum(m *metrics.Measures) {
-	image := b.controller.Current()
+	image := b.controller.Image()
 	_, active := b.controller.Reign()
 	m.Add(metrics.ControllerActive, boolValue(active))
 	m.Add(metrics.UncleanElections, float64(b.controller.UncleanElections()))

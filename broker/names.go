@@ -32,7 +32,7 @@ func (b *Broker) cacheNames() {
 	inner := b.options.Env.Net
 	if resolver, ok := inner.(env.Resolver); ok {
 		image := new(atomic.Pointer[metadata.Image])
-		image.Store(metadata.NewIndexedImage())
+		image.Store(metadata.NewImage())
 		b.options.Env.Net = cachingNet{inner, &names.Cache{
 			Lookup: resolver.LookupHost, Connect: inner.Dial, Logger: b.loggers.Logger("server"),
 			Process: func(host string) int64 { return epochOnHost(image.Load(), host) },

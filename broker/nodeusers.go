@@ -76,7 +76,7 @@ func newNodeUsers(
 			u.ownLogin = nodeCredential{credential, login.Password}
 		}
 	}
-	u.state.Store(&nodeUsersState{image: metadata.NewIndexedImage(), ownStored: stored.Credential(u.own) != nil})
+	u.state.Store(&nodeUsersState{image: metadata.NewImage(), ownStored: stored.Credential(u.own) != nil})
 	return u, nil
 }
 

@@ -3,7 +3,6 @@ package broker
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -95,9 +94,9 @@ func TestBrokersAheadOfARestoredControllerRecover(t *testing.T) {
 						}
 					}
 					s.awaitInSync(a, "old")
-					if img := a.image(); img.Topics["new"] != nil || img.NextProducerID < producerID || a.partition("old").LeaderEpoch <= epoch {
+					if img := a.image(); img.Topic("new") != nil || img.NextProducerID < producerID || a.partition("old").LeaderEpoch <= epoch {
 						s.t.Errorf("got topic %v, next producer ID %d and leader epoch %d; want no topic, at least %d and more than %d",
-							img.Topics["new"], img.NextProducerID, a.partition("old").LeaderEpoch, producerID, epoch)
+							img.Topic("new"), img.NextProducerID, a.partition("old").LeaderEpoch, producerID, epoch)
 					}
 					s.write("old", 10, 12)
 					s.wantValues("old", 0, 12)
@@ -134,7 +133,7 @@ func TestDivergentMetadataLogsWithSameTermAreNotMerged(t *testing.T) {
 		a.awaitFailure(controller.ErrSuperseded)
 		recovery, err := controller.PlanRecovery(a.disk, "data")
 		testutil.Must(s.t, err)
-		if topics := slices.Sorted(maps.Keys(recovery.Image.Topics)); !slices.Equal(topics, []string{"lost"}) {
+		if topics := slices.Collect(recovery.Image.TopicNames("")); !slices.Equal(topics, []string{"lost"}) {
 			s.t.Errorf("the node's own history has the topics %v, want only the one that it created", topics)
 		}
 	})
@@ -362,7 +361,7 @@ func TestOldVotersDoNotFormASecondCluster(t *testing.T) {
 				s.awaitInSync(a, "t")
 				s.down(a)
 				s.wantValues("t", 0, 10)
-				if b.image().Topics["later"] == nil {
+				if b.image().Topic("later") == nil {
 					s.t.Error("the topic that was created after the recovery is gone")
 				}
 			})
@@ -498,7 +497,7 @@ func TestSnapshotFromOlderQuorumKeepsNewerMetadata(t *testing.T) {
 					testutil.Must(s.t, env.RemoveAll(ahead.disk, "data/__cluster_metadata"))
 					testutil.Must(s.t, ahead.disk.Rename("data/__cluster_metadata.superseded", "data/__cluster_metadata"))
 				}
-				if recovery, err := controller.PlanRecovery(ahead.disk, "data"); err != nil || recovery.Image.Topics["newest"] == nil {
+				if recovery, err := controller.PlanRecovery(ahead.disk, "data"); err != nil || recovery.Image.Topic("newest") == nil {
 					s.t.Errorf("the node's own metadata lacks the newest topic; error: %v", err)
 				}
 			})

@@ -62,7 +62,7 @@ func TestReassignmentUnderLoadKeepsAllRecords(t *testing.T) {
 	eventually(t, "grown", func() bool { p := c.partition("t"); return len(p.Replicas) == 3 && len(p.ISR) == 3 && !p.Reassigning() })
 	move(ctx, t, admin, []int32{2})
 	eventually(t, "shrunk", func() bool { p := c.partition("t"); return p.Leader == 2 && len(p.Replicas) == 1 })
-	if only, err := c.brokers[2].replicas.Partition(c.image().Topics["t"].ID, 0); err != nil || only.Log().EndOffset() != int64(total) {
+	if only, err := c.brokers[2].replicas.Partition(c.image().Topic("t").ID, 0); err != nil || only.Log().EndOffset() != int64(total) {
 		t.Fatalf("the only replica does not have exactly the %d acknowledged records (error: %v)", total, err)
 	}
 	// The consumer is new, because one that followed the moves can miss a wake-up in franz-go's fetch
@@ -85,7 +85,7 @@ func TestReassignmentUnderLoadKeepsAllRecords(t *testing.T) {
 	}
 	eventually(t, "the old replicas have deleted their logs", func() bool {
 		for id, b := range c.brokers {
-			if _, err := b.replicas.Partition(c.image().Topics["t"].ID, 0); (err == nil) != (id == 2) {
+			if _, err := b.replicas.Partition(c.image().Topic("t").ID, 0); (err == nil) != (id == 2) {
 				return false
 			}
 		}
@@ -161,7 +161,7 @@ func (c *testCluster) image() *metadata.Image {
 // partition returns a topic's first partition, or an empty one if the node doesn't know the topic
 // yet.
 func (c *testCluster) partition(topic string) *metadata.Partition {
-	if p := c.image().Topics[topic].Partition(0); p != nil {
+	if p := c.image().Topic(topic).Partition(0); p != nil {
 		return p
 	}
 	return &metadata.Partition{}

@@ -32,7 +32,7 @@ func TestTopicRecreatedWithoutCoordinatorHasNoOffsets(t *testing.T) {
 		c.silence(coordinator, active, 6-active-coordinator)
 		testutil.Must(t, admintest.DeleteTopic(ctx, client, "t"))
 		create(ctx, t, client, "t", []int32{int32(active)})
-		if !c.brokers[active].controller.Current().Alive(int32(coordinator)) {
+		if !c.brokers[active].controller.Image().Alive(int32(coordinator)) {
 			t.Fatal("the coordinator was replaced before the topic")
 		}
 		time.Sleep(20 * time.Second)

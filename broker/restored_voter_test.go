@@ -174,7 +174,7 @@ func TestRestoredVoterDoesNotWaitForOneThatWasRemovedSince(t *testing.T) {
 		backup := a.backUp()
 		s.withClient(func(ctx context.Context, client *kgo.Client) {
 			req := kmsg.NewPtrRemoveRaftVoterRequest()
-			req.VoterID, req.VoterDirectoryID = 3, a.broker.controller.Current().Brokers[3].DirectoryID
+			req.VoterID, req.VoterDirectoryID = 3, a.broker.controller.Image().Brokers[3].DirectoryID
 			resp, err := req.RequestWith(ctx, client)
 			testutil.Must(s.t, err)
 			testutil.Must(s.t, kerr.ErrorForCode(resp.ErrorCode))

@@ -149,7 +149,7 @@ func TestDemotedNodeStaysInSyncWhereOnlyItCanReplaceTheLeader(t *testing.T) {
 		create(t.Context(), t, client, "triple", []int32{1, 2, 3})
 		c.block(syscall.ECONNREFUSED, func(_ int, to string) bool { return to == "node3:9092" })
 		time.Sleep(30 * time.Second)
-		image := c.brokers[1].controller.Current()
+		image := c.brokers[1].controller.Image()
 		pair, triple := image.Topic("pair").Partition(0), image.Topic("triple").Partition(0)
 		if !slices.Contains(pair.ISR, 3) || pair.PartitionEpoch > 2 || slices.Contains(triple.ISR, 3) {
 			t.Errorf("got %+v and %+v, want node 3 to have rejoined only the first ISR, once", pair, triple)
@@ -192,7 +192,7 @@ func TestMissingLogIsALossOnlyIfItMayHaveExisted(t *testing.T) {
 			c.restart(5, c.disks[5])
 			c.restart(4, memenv.NewDisk())
 			time.Sleep(40 * time.Second)
-			if p := c.brokers[1].controller.Current().Topic("t").Partition(0); (p.Leader < 0) != existed {
+			if p := c.brokers[1].controller.Image().Topic("t").Partition(0); (p.Leader < 0) != existed {
 				t.Errorf("the log existed: %t; got %+v, want a leader only if no record was lost", existed, p)
 			}
 		})
@@ -226,7 +226,7 @@ func TestCrashWhileLogsAreCreatedLosesNoReplica(t *testing.T) {
 			c.restart(5, disk)
 			c.restart(4, memenv.NewDisk())
 			time.Sleep(40 * time.Second)
-			if p := c.brokers[1].controller.Current().Topic("t").Partition(0); (p.Leader < 0) != created {
+			if p := c.brokers[1].controller.Image().Topic("t").Partition(0); (p.Leader < 0) != created {
 				t.Errorf("the logs were created: %t; got %+v, want a leader only if no log was lost", created, p)
 			}
 		})

@@ -184,7 +184,7 @@ func (b *Broker) openTokens(l config.Listener) (secure.TokenChecker, error) {
 // checkListeners validates a proposed change of this node's dynamic configuration against its
 // listeners, without applying it.
 func (b *Broker) checkListeners(set map[string]string) error {
-	img := b.controller.Current()
+	img := b.controller.Image()
 	own := maps.Clone(img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker, Name: strconv.Itoa(int(b.node.ID))}))
 	if own == nil {
 		own = map[string]string{}

@@ -23,7 +23,7 @@ func TestMinInsyncReplicasIsClusterWide(t *testing.T) {
 	agreed := func(want int) func() bool {
 		return func() bool {
 			for _, b := range c.brokers {
-				if img := b.controller.Image(); img.Topics["t"] == nil || want > 0 && b.topicSettings(img, "t").MinInsyncReplicas != want {
+				if img := b.controller.Image(); img.Topic("t") == nil || want > 0 && b.topicSettings(img, "t").MinInsyncReplicas != want {
 					return false
 				}
 			}

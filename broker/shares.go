@@ -35,13 +35,13 @@ func (b *Broker) openShares() {
 		Partition: func(topicID metadata.UUID, index int32) (coord.Partition, error) {
 			return b.replicas.Partition(topicID, index)
 		},
-		New:       func() *state.Machine { return state.New(b.controller.Current) },
+		New:       func() *state.Machine { return state.New(b.controller.Image) },
 		LoadBytes: int(c.LoadBytes), CommitTimeout: c.WriteTimeout, Codec: record.Codec(c.TopicCodec),
 		Logger: b.loggers.Logger("shares"),
 	})}
 	b.shares.persister = &persister{
 		links: &link.Pool{Net: b.nodesNet, ClientID: private.ShareState.ClientID(b.node.ID), DialTimeout: c.WriteTimeout},
-		image: b.controller.Current, create: func() { b.handler.EnsureTopic(api.ShareTopic) },
+		image: b.controller.Image, create: func() { b.handler.EnsureTopic(api.ShareTopic) },
 	}
 	b.shares.letters = &persister{links: &link.Pool{Net: b.nodesNet, ClientID: "dead-letters", DialTimeout: c.WriteTimeout}}
 	b.shares.partitions = share.NewManager(share.Config{
@@ -52,13 +52,13 @@ func (b *Broker) openShares() {
 
 // shareGroup returns a share group's configuration.
 func (b *Broker) shareGroup(id string) config.ShareGroup {
-	img := b.controller.Current()
+	img := b.controller.Image()
 	return b.layers(img).ShareGroup(img.Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 }
 
 func (b *Broker) shareLimits(id string) config.ShareLimits {
 	limits := b.shareGroup(id).ShareLimits
-	limits.DeadLetters = limits.DeadLetters && b.controller.Current().FeatureLevel(metadata.ShareVersion) >= metadata.DeadLetterLevel
+	limits.DeadLetters = limits.DeadLetters && b.controller.Image().FeatureLevel(metadata.ShareVersion) >= metadata.DeadLetterLevel
 	return limits
 }
 

@@ -59,7 +59,7 @@ func TestStreamsGroupCreatesInternalTopicsAndAssignsTasks(t *testing.T) {
 		return len(resp.ActiveTasks) == 1 && resp.ActiveTasks[0].SubtopologyID == "0" && len(resp.Status) == 0
 	})
 	img := c.brokers[1].controller.Image()
-	if topic := img.Topics["counts-store-changelog"]; topic == nil || len(topic.Partitions) != 1 {
+	if topic := img.Topic("counts-store-changelog"); topic == nil || len(topic.Partitions) != 1 {
 		t.Errorf("changelog topic = %+v, want one partition", topic)
 	}
 	describe := kmsg.NewPtrStreamsGroupDescribeRequest()

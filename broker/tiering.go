@@ -33,7 +33,7 @@ func (b *Broker) openTiers() error {
 func (b *Broker) isTopicDeleted(id metadata.UUID) bool {
 	select {
 	case <-b.ready:
-		return b.controller.Current().TopicByID(id) == nil
+		return b.controller.Image().TopicByID(id) == nil
 	default:
 		return false
 	}

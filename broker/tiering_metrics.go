@@ -35,7 +35,7 @@ func (b *Broker) measureTiers(m *metrics.Measures) {
 
 // tierProblems returns the problems of the node's use of the object store.
 func (b *Broker) tierProblems() (found []problem.Problem) {
-	if detail := storeMismatch(b.controller.Current(), b.node.ID); detail != "" {
+	if detail := storeMismatch(b.controller.Image(), b.node.ID); detail != "" {
 		found = append(found, problem.Problem{Kind: problem.StoreMismatch, Detail: detail})
 	}
 	if b.tiers == nil {

@@ -19,6 +19,7 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/problem"
 	"odradek/broker/tier/store"
 )
@@ -99,9 +100,9 @@ func TestStoreMismatchNamesTheCause(t *testing.T) {
 		{[]string{"", "a"}, false, "only on other brokers"},
 		{[]string{"", ""}, true, "topic t is tiered"},
 	} {
-		img, topic := metadata.NewImage(), &metadata.Topic{ID: metadata.UUID{1}, Name: "t"}
-		img.TopicsByID[topic.ID] = topic
-		img.Tiers[metadata.PartitionID{TopicID: topic.ID}] = metadata.Tier{Active: test.tiered, Version: 1}
+		topic := &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{}}}
+		img := metadatatest.WithTopics(topic)
+		metadatatest.Apply(img, &metadata.TierRecord{TopicID: topic.ID, Tier: metadata.Tier{Active: test.tiered, Version: 1}})
 		for id, url := range test.urls {
 			if img.Brokers[int32(id)] = new(metadata.Broker); url != "" {
 				img.Brokers[int32(id)].Features = []metadata.FeatureRange{{Name: metadata.StoreMark(url)}}

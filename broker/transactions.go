@@ -41,7 +41,7 @@ func (b *Broker) openTransactions() {
 	})
 	clientID := fmt.Sprintf(api.CoordinatorClientID, b.node.ID)
 	t.sender = markers.New(markers.Config{
-		NodeID: b.node.ID, Net: b.nodesNet, ClientID: clientID, Image: b.controller.Current,
+		NodeID: b.node.ID, Net: b.nodesNet, ClientID: clientID, Image: b.controller.Image,
 		// b.handler is created later, but before any transaction can end.
 		Local: func(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse)) {
 			b.handler.WriteMarkers(req, done)
@@ -61,7 +61,7 @@ func (b *Broker) openTransactions() {
 	})
 	cfg.Sender = t.sender
 	t.client = enlist.New(enlist.Config{
-		NodeID: b.node.ID, Net: b.nodesNet, ClientID: clientID, Image: b.controller.Current, Topic: api.TransactionTopic, Local: t.Runtime,
+		NodeID: b.node.ID, Net: b.nodesNet, ClientID: clientID, Image: b.controller.Image, Topic: api.TransactionTopic, Local: t.Runtime,
 	})
 	b.transactions = t
 }
@@ -69,7 +69,7 @@ func (b *Broker) openTransactions() {
 // isCoordinatorOf reports whether this node still coordinates a transaction that is ending, and
 // must therefore write its markers.
 func (b *Broker) isCoordinatorOf(e txn.Ending) bool {
-	topic := b.controller.Current().Topic(api.TransactionTopic)
+	topic := b.controller.Image().Topic(api.TransactionTopic)
 	if topic == nil {
 		return false
 	}

@@ -21,7 +21,7 @@ const missedMessage = "records were deleted before a group read them"
 // retentionUsed returns a function for the age of a group's next record as a share of retention.ms.
 // It returns 0 if that is unknown or unlimited.
 func (b *Broker) retentionUsed() func(lag.Lag) float64 {
-	img, limits := b.controller.Current(), map[string]int64{}
+	img, limits := b.controller.Image(), map[string]int64{}
 	return func(l lag.Lag) float64 {
 		if l.Behind <= 0 || l.Offset < 0 {
 			return 0

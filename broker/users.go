@@ -28,7 +28,7 @@ type users struct {
 
 func newUsers(initial []config.User, secret string) (*users, error) {
 	u := &users{secret: secret, initial: map[metadata.ScramUser]metadata.ScramCredential{}}
-	u.image.Store(metadata.NewIndexedImage())
+	u.image.Store(metadata.NewImage())
 	for _, each := range initial {
 		mechanism := scramNumbers[each.Mechanism]
 		credential, err := hashPassword(mechanism, each.Password, each.Iterations)

@@ -37,7 +37,7 @@ func (c *firewalledCluster) silence(node int, peers ...int) {
 // isFencedWithin also requires that the node stops relying on its session before it is fenced.
 func (c *firewalledCluster) isFencedWithin(node, observer int, limit time.Duration) bool {
 	for start := time.Now(); time.Since(start) < limit; time.Sleep(10 * time.Millisecond) {
-		if !c.brokers[observer].controller.Current().Alive(int32(node)) {
+		if !c.brokers[observer].controller.Image().Alive(int32(node)) {
 			if c.brokers[node].controller.InSession() {
 				c.t.Errorf("node %d is fenced, but is certain of its session", node)
 			}
@@ -125,7 +125,7 @@ func TestLargerSiteThatVanishesIsFencedEarly(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		for _, node := range site {
-			if c.brokers[active].controller.Current().Alive(int32(node)) {
+			if c.brokers[active].controller.Image().Alive(int32(node)) {
 				t.Errorf("node %d is not fenced after 5 s", node)
 			}
 		}

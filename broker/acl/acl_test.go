@@ -172,10 +172,10 @@ func TestTableMatchesNaiveAuthorizer(t *testing.T) {
 			options.SuperUsers = []Principal{rapid.SampledFrom([]Principal{{"User", "bob"}, {"Group", "bob"}, {"User", "*"}}).Draw(t, "super user")}
 		}
 		drawn := rapid.SliceOfN(rapid.Custom(genACL), 0, 12).Draw(t, "ACLs")
-		table := Compile(options, imageOf(t, drawn).ACLs)
+		table := Compile(options, slices.Collect(imageOf(t, drawn).AllACLs()))
 		if rapid.Bool().Draw(t, "change") {
 			drawn = append(drawn[len(drawn)/2:], rapid.SliceOfN(rapid.Custom(genACL), 0, 3).Draw(t, "more ACLs")...)
-			table = table.With(imageOf(t, drawn).ACLs)
+			table = table.With(slices.Collect(imageOf(t, drawn).AllACLs()))
 		}
 		reference := naiveAuthorizer{options, drawn}
 		for range 20 {
@@ -299,7 +299,7 @@ func manyACLs(t fataler) []metadata.ACL {
 			})
 		}
 	}
-	return imageOf(t, acls).ACLs
+	return slices.Collect(imageOf(t, acls).AllACLs())
 }
 
 var someAction = Action{Principal: Principal{"User", "service-500"}, Host: netip.MustParseAddr("10.0.0.1"), Operation: 4, Resource: 2, Name: "team-500.topic-1.more"}

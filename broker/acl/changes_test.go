@@ -20,7 +20,7 @@ func TestAuthorizerFollowsDeltas(t *testing.T) {
 		}
 		authorizer := NewAuthorizer(options, slog.New(slog.DiscardHandler))
 		pool := rapid.SampledFrom(rapid.SliceOfN(rapid.Custom(genACL), 1, 12).Draw(t, "ACLs"))
-		image := metadata.NewIndexedImage()
+		image := metadata.NewImage()
 		for range rapid.IntRange(1, 12).Draw(t, "batches") {
 			batch := metadata.Batch{BaseVersion: image.Version}
 			for _, acl := range rapid.SliceOfN(pool, 1, 4).Draw(t, "changed") {
@@ -59,8 +59,8 @@ func TestSelectMatchesAScan(t *testing.T) {
 			PatternType: kmsg.ACLResourcePatternType(rapid.IntRange(1, 4).Draw(t, "pattern type")),
 			Operation:   kmsg.ACLOperationAny, Permission: kmsg.ACLPermissionTypeAny,
 		}
-		want := slices.DeleteFunc(slices.Clone(image.ACLs), func(acl metadata.ACL) bool { return !filter.Matches(&acl) })
-		if got := filter.Select(image.Indexed()); !slices.Equal(got, want) {
+		want := slices.DeleteFunc(slices.Collect(image.AllACLs()), func(acl metadata.ACL) bool { return !filter.Matches(&acl) })
+		if got := filter.Select(image); !slices.Equal(got, want) {
 			t.Fatalf("Select = %v, want %v", got, want)
 		}
 	})

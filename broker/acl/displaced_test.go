@@ -18,7 +18,7 @@ func TestDisplacedTopicKeepsTheACLsOfItsFormerName(t *testing.T) {
 		}}
 	}
 	topic := kept.Topic{ID: metadata.UUID{1}}
-	image, delta, err := new(metadata.Image).Apply(metadata.Batch{Records: append(topic.DisplacedRecords("pay"),
+	image, delta, err := metadata.NewImage().Apply(metadata.Batch{Records: append(topic.DisplacedRecords("pay"),
 		grant("owner", kmsg.ACLResourcePatternTypeLiteral, "pay"), grant("neighbour", kmsg.ACLResourcePatternTypePrefixed, "pay-"))})
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/replica"
 	"odradek/broker/server"
 	"odradek/broker/txn"
@@ -247,14 +248,10 @@ func newFixture(t testing.TB, settings ...string) *fixture {
 	}
 	a := &metadata.Topic{ID: idA, Name: "a", Partitions: []*metadata.Partition{led(1, 1, 2), led(1, 1, 3), led(2, 2, 1)}}
 	b := &metadata.Topic{ID: idB, Name: "b", Partitions: []*metadata.Partition{led(metadata.NoLeader, 3)}}
-	image := &metadata.Image{
-		ClusterID: "cluster",
-		Brokers: map[int32]*metadata.Broker{
-			1: {ID: 1, Host: "one", Port: 9001, Rack: "r1"}, 2: {ID: 2, Host: "two", Port: 9002}, 3: {ID: 3, Host: "three", Port: 9003, Fenced: true},
-		},
-		Topics:     map[string]*metadata.Topic{"a": a, "b": b},
-		TopicsByID: map[metadata.UUID]*metadata.Topic{idA: a, idB: b},
-		Configs:    map[metadata.ConfigResource]map[string]string{},
+	image := metadatatest.WithTopics(a, b)
+	image.ClusterID = "cluster"
+	image.Brokers = map[int32]*metadata.Broker{
+		1: {ID: 1, Host: "one", Port: 9001, Rack: "r1"}, 2: {ID: 2, Host: "two", Port: 9002}, 3: {ID: 3, Host: "three", Port: 9003, Fenced: true},
 	}
 	h := &fixture{t: t, controller: &fakeController{image: image, leader: 2}, a: []*fakePartition{{}, {}, nil}}
 	h.Handler = New(Config{NodeID: 1, Static: static, Controller: h.controller, Replicas: fakeReplicas{idA: h.a, idB: {nil}}, Groups: coord.New(coord.Config[*group.Machine]{}),

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // parkSession opens a session in which partitions a-0 and a-1 are parked, and returns its next
@@ -50,10 +51,11 @@ func TestSessionSkipsParkedPartitions(t *testing.T) {
 func TestParkedPartitionsFollowACLChanges(t *testing.T) {
 	h := newFixture(t)
 	h.ACLs = acl.NewAuthorizer(acl.Options{}, slog.New(slog.DiscardHandler))
-	allowed := &metadata.Image{ACLs: []metadata.ACL{{
+	allowed := metadata.NewImage()
+	metadatatest.Apply(allowed, &metadata.ACLRecord{ACL: metadata.ACL{
 		ResourceType: ResourceTopic, ResourceName: "a", PatternType: kmsg.ACLResourcePatternTypeLiteral,
 		Principal: "User:ANONYMOUS", Host: "*", Operation: OpRead, Permission: kmsg.ACLPermissionTypeAllow,
-	}}}
+	}})
 	current := &metadata.Image{}
 	apply := func(next *metadata.Image) {
 		h.ACLs.Apply(next, metadata.Diff(current, next))

@@ -361,7 +361,7 @@ func TestFollowersLearnHighWatermark(t *testing.T) {
 		t.Run(fmt.Sprint(test.topic, test.settings), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newFixture(t, test.settings...)
-				h.controller.image.TopicsByID[idA].Name = test.topic
+				h.controller.image.TopicByID(idA).Name = test.topic
 				h.a[0].fetchResult = read(0)
 				req := fetchOf(2, "a", 0)
 				req.SessionEpoch, req.Topics[0].Partitions[0].LogStartOffset = 0, 3

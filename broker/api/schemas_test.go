@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/record"
 )
 
@@ -31,9 +32,9 @@ func (onlyFirst) Refuse(_ context.Context, subject string, schemas []string) (ma
 }
 
 func TestCheckSchemasRejectsDisallowedSchemas(t *testing.T) {
-	img := &metadata.Image{Configs: map[metadata.ConfigResource]map[string]string{}}
+	img := metadata.NewImage()
 	for topic, key := range map[string]string{"t": config.ValueSchemaValidation, "late": config.ValueSchemaValidation, "k": config.KeySchemaValidation} {
-		img.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}] = map[string]string{key: "true"}
+		metadatatest.SetTopicConfig(img, topic, map[string]string{key: "true"})
 	}
 	h := &Handler{Config: Config{Schemas: onlyFirst{}, Logger: slog.New(slog.DiscardHandler)}}
 	const good, bad = "\x00\x00\x00\x00\x01data", "\x00\x00\x00\x00\x02data"

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/quota"
 	"odradek/broker/server"
 )
@@ -23,7 +24,7 @@ func limited(t *testing.T, key string, limit float64) *fixture {
 }
 
 func (h *fixture) setQuotas(quotas map[metadata.QuotaEntity]metadata.Quotas) {
-	h.Quotas.Apply(&metadata.Image{Quotas: quotas}, &metadata.Delta{Quotas: true})
+	h.Quotas.Apply(metadatatest.WithQuotas(quotas), &metadata.Delta{Quotas: true})
 }
 
 func TestProduceIsThrottled(t *testing.T) {

@@ -148,13 +148,13 @@ func groupsOf(replicas *replica.Manager, static *config.Static, image func() *me
 	cfg := group.ConfigOf(config.Defaults().Groups)
 	cfg.Image = image
 	cfg.Consumer.Times = func(id string) config.ConsumerTimes {
-		return static.Layers(nil, nil).ConsumerTimes(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}])
+		return static.Layers(nil, nil).ConsumerTimes(image().Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 	}
 	cfg.Share = group.ShareConfig{SizeMax: 200, Times: func(id string) config.ConsumerTimes {
-		return static.Layers(nil, nil).ShareGroup(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}]).ConsumerTimes
+		return static.Layers(nil, nil).ShareGroup(image().Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id})).ConsumerTimes
 	}}
 	cfg.Streams = group.StreamsConfig{SizeMax: 1 << 30, Times: func(id string) config.StreamsGroup {
-		return static.Layers(nil, nil).StreamsGroup(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}])
+		return static.Layers(nil, nil).StreamsGroup(image().Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}))
 	}}
 	cfg.NewID = func() string { return fmt.Sprintf("00000000-0000-0000-0000-%012d", ids.Add(1)) }
 	cfg.InitialRebalanceDelay = 0
@@ -174,7 +174,7 @@ type localShares struct {
 
 func (l *localShares) manager(static *config.Static, image func() *metadata.Image) *share.Manager {
 	return share.NewManager(share.Config{NodeID: 1, Persister: l, Timeout: 5 * time.Second, Limits: func(id string) config.ShareLimits {
-		return static.Layers(nil, nil).ShareGroup(image().Configs[metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id}]).ShareLimits
+		return static.Layers(nil, nil).ShareGroup(image().Config(metadata.ConfigResource{Type: metadata.ResourceGroup, Name: id})).ShareLimits
 	}})
 }
 
@@ -233,7 +233,7 @@ func (l *localShares) Delete(ctx context.Context, key state.Key) error {
 }
 
 func (l *localShares) EndOffset(_ context.Context, topic string, index int32) (int64, error) {
-	p, err := l.replicas.Partition(l.image().Topics[topic].ID, index)
+	p, err := l.replicas.Partition(l.image().Topic(topic).ID, index)
 	if err != nil {
 		return 0, err
 	}
@@ -251,6 +251,6 @@ func sharesOf(replicas *replica.Manager, image func() *metadata.Image) *coord.Ru
 }
 
 func settingsOf(static *config.Static, img *metadata.Image, topic string) replica.TopicSettings {
-	layers := static.Layers(img.Configs[metadata.ConfigResource{Type: metadata.ResourceBroker}], nil)
-	return replica.SettingsOf(layers.Topic(img.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}]))
+	layers := static.Layers(img.Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), nil)
+	return replica.SettingsOf(layers.Topic(img.TopicConfig(topic)))
 }

@@ -158,10 +158,10 @@ func (c *Cluster) Controller() *Node {
 
 // image returns the newest metadata image of any running node.
 func (c *Cluster) image() *metadata.Image {
-	newest := metadata.NewIndexedImage()
+	newest := metadata.NewImage()
 	for _, n := range c.nodes {
 		if b := n.running(); b != nil {
-			if img := b.Controller().Current(); img.Version >= newest.Version {
+			if img := b.Controller().Image(); img.Version >= newest.Version {
 				newest = img
 			}
 		}
@@ -206,7 +206,7 @@ func (c *Cluster) awaitTopic(ctx context.Context, name string) error {
 	for _, n := range c.nodes {
 		for {
 			b, changed := n.running(), n.metadata.Next()
-			if b == nil || b.Controller().Current().Topic(name) != nil {
+			if b == nil || b.Controller().Image().Topic(name) != nil {
 				break
 			}
 			select {

@@ -104,7 +104,7 @@ func (n *Node) Start() error {
 	if err != nil {
 		return fmt.Errorf("node %d: %w", n.ID, err)
 	}
-	b.Controller().Watch(func(*metadata.Image, *metadata.Delta) { n.metadata.Send() })
+	b.Controller().Subscribe(func(*metadata.Image, *metadata.Delta) { n.metadata.Send() })
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.broker, n.address = b, b.Addresses()[0]

@@ -117,7 +117,7 @@ func (a *active) run() {
 	if !a.catchUp() {
 		return
 	}
-	image := a.c.Current()
+	image := a.c.Image()
 	term := a.c.raft.CurrentTerm()
 	a.announcer = a.c.raft.NewAnnouncer(term)
 	a.c.cfg.Logger.Info("this node is the active controller", "term", term, "metadata", image.Version)
@@ -188,7 +188,7 @@ func (a *active) processBatch(batch []*pending) {
 				a.verified.record(req, decide.VerifiedDirectory, now.Add(verifiedExpiry))
 			}
 		}
-		image := a.c.Current()
+		image := a.c.Image()
 		leaderless := a.logs.update(image, batch, now)
 		a.c.logViolation(a.checkReports(batch, image, leaderless, now))
 		checkFollowUps := a.expectFollowUps(image)
@@ -404,7 +404,7 @@ func (a *active) announce(index uint64) {
 }
 
 func (a *active) recordHeartbeats(batch []*pending, responses []kmsg.Response, now time.Time) {
-	newest := int64(a.c.Current().Version)
+	newest := int64(a.c.Image().Version)
 	for i, p := range batch {
 		if resp, ok := responses[i].(*kmsg.BrokerHeartbeatResponse); ok && resp.ErrorCode == 0 {
 			req := p.req.(*kmsg.BrokerHeartbeatRequest)
@@ -461,7 +461,7 @@ func (a *active) afterCommit(batch metadata.Batch) {
 			members = true
 		case *metadata.PartitionRecord:
 			partitions = true
-			a.probation.observeChange(a.c.Current(), partitionKey{record.TopicID, record.Index})
+			a.probation.observeChange(a.c.Image(), partitionKey{record.TopicID, record.Index})
 		}
 	}
 	if members {
@@ -484,7 +484,7 @@ func (a *active) scheduleRebalance() {
 // that sent their heartbeats on that connection, because their processes may have exited.
 func (a *active) connectionClosed(conn *serverConn) {
 	for _, id := range a.sessions.disconnect(conn) {
-		if a.c.Current().Alive(id) {
+		if a.c.Image().Alive(id) {
 			a.probe(id, conn.reset.Load())
 			a.scheduleReprobe()
 		}
@@ -504,7 +504,7 @@ func (a *active) scheduleReprobe() {
 
 func (a *active) reprobe() {
 	a.reprobing = false
-	for id, broker := range a.c.Current().Brokers {
+	for id, broker := range a.c.Image().Brokers {
 		if !broker.Fenced && id != a.c.cfg.NodeID && a.sessions.live(broker, time.Now()).conn == nil {
 			a.probe(id, false)
 			a.scheduleReprobe()
@@ -516,7 +516,7 @@ func (a *active) reprobe() {
 // has. The node is not fenced if it sends a heartbeat after the probe has started. reset means that
 // the node's last connection was reset rather than closed.
 func (a *active) probe(id int32, reset bool) {
-	broker := a.c.Current().Brokers[id]
+	broker := a.c.Image().Brokers[id]
 	if broker == nil || id == a.c.cfg.NodeID {
 		return
 	}
@@ -531,7 +531,7 @@ func (a *active) probe(id int32, reset bool) {
 		a.post(func() {
 			again := a.probing[id]
 			delete(a.probing, id)
-			current := a.c.Current().Brokers[id]
+			current := a.c.Image().Brokers[id]
 			switch {
 			case current == nil || current.Epoch != broker.Epoch:
 			case dead && !a.sessions.heardSince(broker, started):

@@ -9,7 +9,7 @@ import (
 
 func TestBacklogKeepsFewImagesAndDeliversAll(t *testing.T) {
 	const batches = 5 * queuedImagesMax
-	d, image := newDispatch(), metadata.NewIndexedImage()
+	d, image := newDispatch(), metadata.NewImage()
 	d.subscribe(func(image *metadata.Image, delta *metadata.Delta) {
 		name := fmt.Sprint("topic-", image.Version)
 		if image.Version > 0 && (image.TopicCount() != int(image.Version) || len(delta.Topics) != 1 || delta.Topics[0].Name != name) {

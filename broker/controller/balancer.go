@@ -129,7 +129,7 @@ func (b *balancer) committed(batch metadata.Batch) {
 				b.topics[r.Resource.Name] = true
 			}
 		case *metadata.RemoveTopicRecord:
-			maps.DeleteFunc(b.topics, func(name string, _ bool) bool { return b.a.c.Current().Topic(name) == nil })
+			maps.DeleteFunc(b.topics, func(name string, _ bool) bool { return b.a.c.Image().Topic(name) == nil })
 		}
 	}
 }

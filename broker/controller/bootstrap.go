@@ -145,7 +145,7 @@ func (c *Controller) wantsVote() bool {
 func (c *Controller) registeredVoters() map[int32]string {
 	voters := map[int32]string{}
 	known := map[raft.ServerID]bool{}
-	image := c.Current()
+	image := c.Image()
 	for id, broker := range image.Brokers {
 		known[raftnode.ServerID(broker.DirectoryID)] = true
 		if broker.Is(metadata.Votes) {

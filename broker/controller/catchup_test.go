@@ -25,12 +25,12 @@ func TestFollowerCatchesUpAfterDiskFull(t *testing.T) {
 			createTopic(t, c.nodes[leader], fmt.Sprint("topic", i), 100, 1)
 			time.Sleep(10 * time.Second)
 		}
-		if n := len(full.Image().Topics); n == 20 {
+		if n := full.Image().TopicCount(); n == 20 {
 			t.Fatal("the follower stored all topics, want its full disk to reject some")
 		}
 		full.disk.SetCapacity(0)
 		c.wait(time.Second, func() string {
-			if n := len(full.Image().Topics); n < 20 {
+			if n := full.Image().TopicCount(); n < 20 {
 				return fmt.Sprintf("the follower has %d topics, want 20", n)
 			}
 			return ""
@@ -69,7 +69,7 @@ func TestRestartedFollowerCatchesUpFromSnapshot(t *testing.T) {
 		}
 		returned := c.start(away, disk)
 		c.wait(3*time.Second, func() string {
-			if n := len(returned.Image().Topics); n < 20 {
+			if n := returned.Image().TopicCount(); n < 20 {
 				return fmt.Sprintf("the follower has %d topics, want 20", n)
 			}
 			return ""

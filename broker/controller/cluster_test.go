@@ -170,7 +170,7 @@ func createTopic(t *testing.T, n *testNode, name string, partitions int32, facto
 	if err := admintest.CreateTopicOnController(ctx, n, admintest.Topic(name, partitions, factor)); err != nil {
 		t.Fatalf("creating topic %s failed: %v", name, err)
 	}
-	if n.Image().Topics[name] == nil {
+	if n.Image().Topic(name) == nil {
 		t.Fatal("the local image lacks the topic after the request")
 	}
 }
@@ -199,11 +199,11 @@ func testSingleNodeClusterFormsWithoutElectionTimeout(t *testing.T) {
 	n = c.start(1, disk)
 	c.waitAlive(5 * time.Second)
 	t.Logf("unfenced %v after the restart", time.Since(started))
-	if n.Image().ClusterID != image.ClusterID || n.Image().Topics["t"] == nil || n.Image().Brokers[1].Epoch <= image.Brokers[1].Epoch {
+	if n.Image().ClusterID != image.ClusterID || n.Image().Topic("t") == nil || n.Image().Brokers[1].Epoch <= image.Brokers[1].Epoch {
 		t.Fatalf("image after the restart = %+v, want the cluster ID and topic of %+v with a higher epoch", n.Image(), image)
 	}
 	c.wait(time.Second, func() string {
-		for i, p := range n.Image().Topics["t"].Partitions {
+		for i, p := range n.Image().Topic("t").Partitions {
 			if p.Leader != 1 {
 				return fmt.Sprintf("partition %d = %+v, want leader 1", i, p)
 			}
@@ -235,7 +235,8 @@ func testPartitionsFailOverWhenActiveControllerDies(t *testing.T) {
 		// The crash must be detected by a probe: this wait is shorter than the session timeout.
 		c.wait(5*time.Second, func() string {
 			for id, n := range c.nodes {
-				for name, topic := range n.Image().Topics {
+				for topic := range n.Image().AllTopics() {
+					name := topic.Name
 					for i, p := range topic.Partitions {
 						if p.Leader == old || p.Leader < 0 {
 							return fmt.Sprintf("node %d: %s-%d has leader %d, want a surviving node", id, name, i, p.Leader)
@@ -260,7 +261,8 @@ func (c *cluster) growISRs() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	image := c.any().Image()
-	for name, topic := range image.Topics {
+	for topic := range image.AllTopics() {
+		name := topic.Name
 		for i, p := range topic.Partitions {
 			req := kmsg.NewPtrAlterPartitionRequest()
 			req.BrokerID, req.BrokerEpoch = p.Leader, image.Brokers[p.Leader].Epoch
@@ -320,7 +322,7 @@ func TestNodeThatLostItsDiskRejoinsAsNewMember(t *testing.T) {
 				if n.DirectoryID() == old || n.Image().ClusterID != cluster {
 					t.Fatalf("cluster ID = %s, want %s and a new directory ID", n.Image().ClusterID, cluster)
 				}
-				for i, p := range n.Image().Topics["t"].Partitions {
+				for i, p := range n.Image().Topic("t").Partitions {
 					if p.Leader == lost || len(p.ISR) != 2 || len(p.ELR) != 0 {
 						t.Errorf("partition %d = %+v, want another leader, two ISR members and no ELR", i, p)
 					}
@@ -408,7 +410,7 @@ func testControlledShutdown(t *testing.T) {
 	delete(c.nodes, id)
 	c.wait(5*time.Second, func() string {
 		for _, other := range c.nodes {
-			for i, p := range other.Image().Topics["t"].Partitions {
+			for i, p := range other.Image().Topic("t").Partitions {
 				if p.Leader == id || p.Leader < 0 || len(p.ISR) != 2 {
 					return fmt.Sprintf("partition %d = %+v, want another leader and two ISR members", i, p)
 				}
@@ -444,7 +446,7 @@ func testPowerLossResetsStoredBrokerEpoch(t *testing.T) {
 	c.waitAlive(5 * time.Second)
 	// The only replica leads again: it is the last known leader.
 	c.wait(time.Second, func() string {
-		if p := again.Image().Topics["t"].Partition(0); p == nil || p.Leader != 1 || len(p.ISR) != 1 {
+		if p := again.Image().Topic("t").Partition(0); p == nil || p.Leader != 1 || len(p.ISR) != 1 {
 			return fmt.Sprintf("partition = %+v, want node 1 as leader and only ISR member", p)
 		}
 		return ""
@@ -462,7 +464,7 @@ func TestNodeWithOldMetadataIsNotInSession(t *testing.T) {
 		}
 		c.waitAlive(10 * time.Second)
 		late, resume := c.nodes[c.leader()%3+1], make(chan struct{})
-		late.Watch(func(img *metadata.Image, _ *metadata.Delta) {
+		late.Subscribe(func(img *metadata.Image, _ *metadata.Delta) {
 			if img.Topic("t") != nil {
 				<-resume
 			}

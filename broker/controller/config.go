@@ -60,9 +60,6 @@ type Config struct {
 	// Cordoned returns the paths of the data directories that accept no new replicas, according to
 	// the dynamic configuration in an image. If it is nil, no directory is ever cordoned.
 	Cordoned func(*metadata.Image) []string
-	// CordonedIndexed is like Cordoned, and takes precedence over it. It receives the image in
-	// indexed form (see [metadata.Image.Indexed]), which avoids the cost of a conversion.
-	CordonedIndexed func(*metadata.Image) []string
 	// Ready is closed when the node's logs are open and it can lead and follow partitions. The node
 	// stays fenced until then. A nil channel counts as ready.
 	Ready <-chan struct{}

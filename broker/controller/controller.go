@@ -60,7 +60,6 @@ type Controller struct {
 	addresses *addressFilter
 
 	image         atomic.Pointer[metadata.Image]
-	plain         atomic.Pointer[plainImage]
 	applied       atomic.Uint64 // index of the last entry that the image includes
 	epoch         atomic.Int64
 	voterEpoch    atomic.Int64              // see noteVoter
@@ -130,21 +129,19 @@ func (c *Controller) Start() {
 	}
 }
 
-// Current returns the latest metadata that this node has applied, in indexed form (see
-// [metadata.Image.Indexed]).
-func (c *Controller) Current() *metadata.Image { return c.image.Load() }
+// Image returns the latest metadata that this node has applied.
+func (c *Controller) Image() *metadata.Image { return c.image.Load() }
 
 // Removed returns a channel that is closed if this node is unregistered while it is running.
 func (c *Controller) Removed() <-chan struct{} { return c.removed }
 
-// Watch subscribes fn to metadata changes. fn is called with every new image, in order and one at a
-// time. The images are in indexed form (see [metadata.Image.Indexed]). In the first call, the delta
-// lists the entire content of the image. Subscribers that are added before Start receive every
-// image since the node's local snapshot.
+// Subscribe registers fn for metadata changes. fn is called with every new image, in order and one at a
+// time. In the first call, the delta lists the entire content of the image. Subscribers that are
+// added before Start receive every image since the node's local snapshot.
 //
 // fn must not wait for a call of Request, because Request returns only after all subscribers have
 // seen its effects.
-func (c *Controller) Watch(fn func(*metadata.Image, *metadata.Delta)) { c.dispatch.subscribe(fn) }
+func (c *Controller) Subscribe(fn func(*metadata.Image, *metadata.Delta)) { c.dispatch.subscribe(fn) }
 
 // Leader returns the ID of the active controller, if this node knows it.
 func (c *Controller) Leader() (nodeID int32, ok bool) {
@@ -155,7 +152,7 @@ func (c *Controller) Leader() (nodeID int32, ok bool) {
 	if member == c.raft.ID {
 		return c.cfg.NodeID, true
 	}
-	nodeID = nodeOf(c.Current(), member)
+	nodeID = nodeOf(c.Image(), member)
 	return nodeID, nodeID >= 0
 }
 

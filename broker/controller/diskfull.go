@@ -149,7 +149,7 @@ func (a *active) yieldLeadership() {
 	if future.Error() != nil {
 		return
 	}
-	image, now := a.c.Current(), time.Now()
+	image, now := a.c.Image(), time.Now()
 	var to raft.Server
 	newest := int64(-1)
 	for _, server := range future.Configuration().Servers {

@@ -43,7 +43,7 @@ type update struct {
 }
 
 func newDispatch() *dispatch {
-	d := &dispatch{delivered: metadata.NewIndexedImage(), advanced: make(chan struct{}), done: make(chan struct{})}
+	d := &dispatch{delivered: metadata.NewImage(), advanced: make(chan struct{}), done: make(chan struct{})}
 	d.wake = sync.NewCond(&d.mu)
 	return d
 }
@@ -113,7 +113,7 @@ func (d *dispatch) run() {
 		d.mu.Unlock()
 
 		if next.to != nil {
-			next.to(delivered, metadata.Diff(metadata.NewIndexedImage(), delivered))
+			next.to(delivered, metadata.Diff(metadata.NewImage(), delivered))
 			continue
 		}
 		if next.image == nil {

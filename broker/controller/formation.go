@@ -99,7 +99,7 @@ func (c *Controller) seeds() []string {
 		}
 	}
 	addresses = append(addresses, c.cfg.Bootstrap...)
-	image := c.Current()
+	image := c.Image()
 	for _, id := range image.Voters {
 		if voter := image.Brokers[id]; voter != nil && id != c.cfg.NodeID && !slices.Contains(addresses, voter.ControllerAddress) {
 			addresses = append(addresses, voter.ControllerAddress)
@@ -127,7 +127,7 @@ func (c *Controller) bootstrapNode() int32 {
 // the metadata takes precedence over this node's configuration. If neither lists any voters, this
 // node is the only voter.
 func (c *Controller) voters() map[int32]string {
-	if image := c.Current(); image.Voters != nil {
+	if image := c.Image(); image.Voters != nil {
 		return chosenVoters(image)
 	}
 	if len(c.cfg.Bootstrap) > 0 {
@@ -185,7 +185,7 @@ func (c *Controller) fetchHello(ctx context.Context, address string) (hello, err
 func (c *Controller) hello() hello {
 	return hello{
 		nodeID: c.cfg.NodeID, directoryID: c.identity.DirectoryID, incarnation: c.incarnation,
-		hasCluster: c.raft.LastIndex() > 0 || c.identity.Cluster() != "", clusterID: c.Current().ClusterID,
+		hasCluster: c.raft.LastIndex() > 0 || c.identity.Cluster() != "", clusterID: c.Image().ClusterID,
 	}
 }
 

@@ -37,13 +37,13 @@ func (f *fsm) Apply(log *raft.Log) any {
 	if f.c.failed() {
 		return errFailed
 	}
-	if isForeign(f.c.Current(), log, batch) {
+	if isForeign(f.c.Image(), log, batch) {
 		f.c.stopAhead() // this log differs from the leader's at the same indexes and terms
 		return errFailed
 	}
 	f.c.applied.Store(log.Index)
 	f.c.logViolation(f.checkApplied(log.Index))
-	image, delta, err := f.c.Current().Apply(batch)
+	image, delta, err := f.c.Image().Apply(batch)
 	if err != nil {
 		if errors.Is(err, metadata.ErrStale) {
 			sometimes.Reached(sometimes.StaleDecision)
@@ -52,7 +52,7 @@ func (f *fsm) Apply(log *raft.Log) any {
 		}
 		return err
 	}
-	f.c.logViolation(f.c.audit.applied(f.c.Current(), batch, image))
+	f.c.logViolation(f.c.audit.applied(f.c.Image(), batch, image))
 	f.c.image.Store(image)
 	f.c.dispatch.pushBatch(batch, image, delta)
 	return image.Version
@@ -61,7 +61,7 @@ func (f *fsm) Apply(log *raft.Log) any {
 // Snapshot captures the current image. Images are immutable, so it can be written while further
 // entries are applied.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
-	image := f.c.Current()
+	image := f.c.Image()
 	if err := f.c.audit.check(image); err != nil {
 		return nil, err // Raft logs it, and keeps the entries
 	}
@@ -87,7 +87,7 @@ func readImage(snapshot io.Reader) (*metadata.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	return metadata.DecodeIndexedSnapshot(content)
+	return metadata.DecodeSnapshot(content)
 }
 
 type imageSnapshot struct{ image *metadata.Image }

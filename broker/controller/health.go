@@ -58,7 +58,7 @@ func (c *Controller) Dispensable() bool {
 }
 
 func (c *Controller) mayDemote() bool {
-	return config.Layers{Cluster: c.Current().Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), Static: c.cfg.Static}.DemotionEnabled()
+	return config.Layers{Cluster: c.Image().Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), Static: c.cfg.Static}.DemotionEnabled()
 }
 
 // serving returns the local active controller, or nil if there is none that can write.

@@ -88,11 +88,11 @@ func (a *active) checkCommitted(plan *decide.Plan, version uint64) error {
 	if !invariant.Expensive() || len(plan.Batch().Records) == 0 {
 		return nil
 	}
-	image := a.c.Current()
+	image := a.c.Image()
 	if image.Version != version || a.ctx.Err() != nil {
 		return nil // a successor may have committed other batches
 	}
-	if keys := differences(plan.Image(), image); len(keys) > 0 {
+	if keys := differences(contentOf(plan.Image()), contentOf(image)); len(keys) > 0 {
 		return invariant.Violated("controller/committed-as-decided", "version %d differs from the plan in %s", version, formatKeys(keys))
 	}
 	for resource, set := range image.ConfigsOfType(metadata.ResourceTopic) {

@@ -30,8 +30,52 @@ const (
 type imageAudit struct {
 	mu       sync.Mutex
 	image    *metadata.Image // the node's image that replayed must equal; nil before the first batch
-	replayed *metadata.Image
-	acls     map[metadata.ACL]bool // in place of replayed.ACLs
+	replayed *imageContent
+}
+
+// imageContent holds the content of an image in ordinary maps. The checks compare images in this
+// form, so that they don't depend on the lookups and updates of the indexes that they check.
+type imageContent struct {
+	clusterID      string
+	nextProducerID int64
+	voters         []int32
+	features       map[string]int16
+	brokers        map[int32]*metadata.Broker
+	topics         map[metadata.UUID]*metadata.Topic
+	configs        map[metadata.ConfigResource]map[string]string
+	quotas         map[metadata.QuotaEntity]metadata.Quotas
+	scram          map[metadata.ScramUser]*metadata.ScramCredential
+	acls           map[metadata.ACL]bool
+	tiers          map[metadata.PartitionID]metadata.Tier
+	tombstones     map[metadata.UUID]*metadata.DeletedTopic
+}
+
+// contentOf returns the content of an image, with which it shares memory.
+func contentOf(image *metadata.Image) *imageContent {
+	c := &imageContent{
+		clusterID:      image.ClusterID,
+		nextProducerID: image.NextProducerID,
+		voters:         image.Voters,
+		features:       image.Features,
+		brokers:        image.Brokers,
+		topics:         maps.Collect(image.AllTopicsByID()),
+		configs:        maps.Collect(image.AllConfigs()),
+		quotas:         maps.Collect(image.AllQuotas()),
+		scram:          map[metadata.ScramUser]*metadata.ScramCredential{},
+		acls:           map[metadata.ACL]bool{},
+		tiers:          maps.Collect(image.AllTiers()),
+		tombstones:     map[metadata.UUID]*metadata.DeletedTopic{},
+	}
+	for user := range image.ScramUsers() {
+		c.scram[user] = image.Credential(user)
+	}
+	for acl := range image.AllACLs() {
+		c.acls[acl] = true
+	}
+	for topic := range image.DeletedTopics() {
+		c.tombstones[topic.ID] = topic
+	}
+	return c
 }
 
 // applied is called after the node has applied batch to the image old, with the result next. It
@@ -78,8 +122,7 @@ func (a *imageAudit) check(image *metadata.Image) error {
 }
 
 func (a *imageAudit) compare() error {
-	a.replayed.ACLs = slices.Collect(maps.Keys(a.acls))
-	if keys := differences(a.replayed, a.image); len(keys) > 0 {
+	if keys := differences(a.replayed, contentOf(a.image)); len(keys) > 0 {
 		return invariant.Violated("metadata/image-of-records", "version %d differs from its records in %s", a.image.Version, formatKeys(keys))
 	}
 	return nil
@@ -87,35 +130,33 @@ func (a *imageAudit) compare() error {
 
 // restart makes replayed a deep copy of an image.
 func (a *imageAudit) restart(image *metadata.Image) {
-	plain := image.Plain()
-	a.replayed, a.acls = metadata.NewImage(), map[metadata.ACL]bool{}
-	a.replayed.ClusterID, a.replayed.NextProducerID, a.replayed.Voters = plain.ClusterID, plain.NextProducerID, slices.Clone(plain.Voters)
-	maps.Copy(a.replayed.Features, plain.Features)
-	for _, broker := range plain.Brokers {
+	source := contentOf(image)
+	a.replayed = contentOf(metadata.NewImage())
+	a.replayed.clusterID, a.replayed.nextProducerID, a.replayed.voters = source.clusterID, source.nextProducerID, slices.Clone(source.voters)
+	maps.Copy(a.replayed.features, source.features)
+	for _, broker := range source.brokers {
 		a.replay(&metadata.BrokerRecord{Broker: *broker})
 	}
-	for id, topic := range plain.TopicsByID {
+	for id, topic := range source.topics {
 		a.replay(&metadata.TopicRecord{ID: id, Name: topic.Name})
 		for index, partition := range topic.Partitions {
 			a.replay(&metadata.PartitionRecord{TopicID: id, Index: int32(index), Partition: *partition})
 		}
 	}
-	for resource, set := range plain.Configs {
-		a.replayed.Configs[resource] = maps.Clone(set)
+	for resource, set := range source.configs {
+		a.replayed.configs[resource] = maps.Clone(set)
 	}
-	for entity, limits := range plain.Quotas {
-		a.replayed.Quotas[entity] = maps.Clone(limits)
+	for entity, limits := range source.quotas {
+		a.replayed.quotas[entity] = maps.Clone(limits)
 	}
-	for user, credential := range plain.Scram {
-		a.replayed.Scram[user] = new(*credential)
+	for user, credential := range source.scram {
+		a.replayed.scram[user] = new(*credential)
 	}
-	maps.Copy(a.replayed.Tiers, plain.Tiers)
-	for _, topic := range plain.Tombstones {
+	maps.Copy(a.replayed.tiers, source.tiers)
+	for _, topic := range source.tombstones {
 		a.replay(&metadata.DeletedTopicRecord{Topic: *topic})
 	}
-	for _, acl := range plain.ACLs {
-		a.acls[acl] = true
-	}
+	maps.Copy(a.replayed.acls, source.acls)
 }
 
 // replay applies a record to a.replayed. The node's image must already have accepted the record.
@@ -123,31 +164,31 @@ func (a *imageAudit) replay(record metadata.Record) {
 	image := a.replayed
 	switch r := record.(type) {
 	case *metadata.ClusterRecord:
-		image.ClusterID = r.ClusterID
+		image.clusterID = r.ClusterID
 	case *metadata.BrokerRecord:
-		image.Brokers[r.Broker.ID] = new(r.Broker)
+		image.brokers[r.Broker.ID] = new(r.Broker)
 	case *metadata.BrokerStateRecord:
-		image.Brokers[r.ID].Fenced, image.Brokers[r.ID].ShuttingDown = r.Fenced, r.ShuttingDown
+		image.brokers[r.ID].Fenced, image.brokers[r.ID].ShuttingDown = r.Fenced, r.ShuttingDown
 	case *metadata.CordonRecord:
-		image.Brokers[r.ID].Cordoned = r.Cordoned
+		image.brokers[r.ID].Cordoned = r.Cordoned
 	case *metadata.RemoveBrokerRecord:
-		delete(image.Brokers, r.ID)
+		delete(image.brokers, r.ID)
 	case *metadata.TopicRecord:
-		image.TopicsByID[r.ID] = &metadata.Topic{ID: r.ID, Name: r.Name}
+		image.topics[r.ID] = &metadata.Topic{ID: r.ID, Name: r.Name}
 	case *metadata.RemoveTopicRecord:
-		delete(image.Configs, metadata.ConfigResource{Type: metadata.ResourceTopic, Name: image.TopicsByID[r.ID].Name})
-		delete(image.TopicsByID, r.ID)
-		maps.DeleteFunc(image.Tiers, func(id metadata.PartitionID, _ metadata.Tier) bool { return id.TopicID == r.ID })
+		delete(image.configs, metadata.ConfigResource{Type: metadata.ResourceTopic, Name: image.topics[r.ID].Name})
+		delete(image.topics, r.ID)
+		maps.DeleteFunc(image.tiers, func(id metadata.PartitionID, _ metadata.Tier) bool { return id.TopicID == r.ID })
 	case *metadata.TierRecord:
-		image.Tiers[metadata.PartitionID{TopicID: r.TopicID, Index: r.Index}] = r.Tier
+		image.tiers[metadata.PartitionID{TopicID: r.TopicID, Index: r.Index}] = r.Tier
 	case *metadata.DeletedTopicRecord:
 		topic := r.Topic
 		topic.Configs, topic.Tiers = maps.Clone(topic.Configs), slices.Clone(topic.Tiers)
-		image.Tombstones[topic.ID] = &topic
+		image.tombstones[topic.ID] = &topic
 	case *metadata.ForgetTopicRecord:
-		delete(image.Tombstones, r.ID)
+		delete(image.tombstones, r.ID)
 	case *metadata.PartitionRecord:
-		topic, p := image.TopicsByID[r.TopicID], r.Partition
+		topic, p := image.topics[r.TopicID], r.Partition
 		for _, list := range []*[]int32{&p.Replicas, &p.Adding, &p.Removing, &p.ISR, &p.ELR} {
 			*list = slices.Clone(*list)
 		}
@@ -156,19 +197,19 @@ func (a *imageAudit) replay(record metadata.Record) {
 		}
 		topic.Partitions[r.Index] = &p
 	case *metadata.ConfigRecord:
-		setNested(image.Configs, r.Resource, r.Key, r.Value, r.Remove)
+		setNested(image.configs, r.Resource, r.Key, r.Value, r.Remove)
 	case *metadata.QuotaRecord:
-		setNested(image.Quotas, r.Entity, r.Key, r.Value, r.Remove)
+		setNested(image.quotas, r.Entity, r.Key, r.Value, r.Remove)
 	case *metadata.FeatureRecord:
-		setEntry(image.Features, r.Name, r.Level, r.Level == 0)
+		setEntry(image.features, r.Name, r.Level, r.Level == 0)
 	case *metadata.ScramRecord:
-		setEntry(image.Scram, r.User, new(r.Credential), r.Remove)
+		setEntry(image.scram, r.User, new(r.Credential), r.Remove)
 	case *metadata.ACLRecord:
-		setEntry(a.acls, r.ACL, true, r.Remove)
+		setEntry(image.acls, r.ACL, true, r.Remove)
 	case *metadata.ProducerIDsRecord:
-		image.NextProducerID = r.Next
+		image.nextProducerID = r.Next
 	case *metadata.VotersRecord:
-		image.Voters = slices.Clone(r.Nodes)
+		image.voters = slices.Clone(r.Nodes)
 	}
 }
 
@@ -190,9 +231,9 @@ func setNested[K comparable, V any, M ~map[string]V](m map[K]M, owner K, key str
 
 // checkIndexes checks that all ways to find a topic agree.
 func checkIndexes(image *metadata.Image) error {
-	plain := image.Plain()
-	if len(plain.Topics) != len(plain.TopicsByID) {
-		return invariant.Violated("metadata/topic-indexes", "there are %d topics by name and %d by ID", len(plain.Topics), len(plain.TopicsByID))
+	byID := len(maps.Collect(image.AllTopicsByID()))
+	if image.TopicCount() != byID {
+		return invariant.Violated("metadata/topic-indexes", "there are %d topics by name and %d by ID", image.TopicCount(), byID)
 	}
 	for topic := range image.AllTopics() {
 		metric := strings.ReplaceAll(topic.Name, ".", "_")
@@ -205,11 +246,11 @@ func checkIndexes(image *metadata.Image) error {
 
 // checkSnapshot checks that a snapshot restores the image from which it was taken.
 func checkSnapshot(image *metadata.Image) error {
-	restored, err := metadata.DecodeIndexedSnapshot(metadata.AppendSnapshot(nil, image))
+	restored, err := metadata.DecodeSnapshot(metadata.AppendSnapshot(nil, image))
 	if err != nil {
 		return invariant.Violated("metadata/snapshot-round-trip", "the snapshot of version %d can't be decoded: %v", image.Version, err)
 	}
-	if keys := differences(image, restored); len(keys) > 0 || restored.Version != image.Version {
+	if keys := differences(contentOf(image), contentOf(restored)); len(keys) > 0 || restored.Version != image.Version {
 		return invariant.Violated("metadata/snapshot-round-trip", "version %d is restored as %d, and differs in %s", image.Version, restored.Version, formatKeys(keys))
 	}
 	return nil
@@ -217,7 +258,7 @@ func checkSnapshot(image *metadata.Image) error {
 
 // checkDeliveries returns a subscriber that checks the images and deltas that subscribers receive.
 func (c *Controller) checkDeliveries() func(*metadata.Image, *metadata.Delta) {
-	previous := metadata.NewIndexedImage()
+	previous := metadata.NewImage()
 	return func(image *metadata.Image, delta *metadata.Delta) {
 		c.logViolation(checkDelta(previous, image, delta))
 		previous = image
@@ -236,7 +277,7 @@ func checkDelta(old, next *metadata.Image, delta *metadata.Delta) error {
 	}
 	listed := deltaKeys(delta)
 	var wrong []any
-	for _, key := range differences(old, next) {
+	for _, key := range differences(contentOf(old), contentOf(next)) {
 		if _, optional := key.(unlistedKey); !optional && !listed[key] {
 			wrong = append(wrong, key)
 		}
@@ -252,7 +293,7 @@ func checkDelta(old, next *metadata.Image, delta *metadata.Delta) error {
 }
 
 // The delta checks identify each element of an image, such as a broker or a topic's configs, by a
-// key. A key is a key of one of the image's maps, a partitionKey, or a value of one of these types.
+// key. A key is a key of one of imageContent's maps, a partitionKey, or a value of one of these types.
 type (
 	createdTopic struct {
 		id   metadata.UUID
@@ -288,27 +329,25 @@ func addKeys[K comparable](keys map[any]bool, list []K, listed bool) {
 }
 
 // differences returns the keys of the elements (brokers, topics, partitions and so on) in which two
-// images differ. It ignores the version. It shares no code with metadata.Diff, so that it can check
-// that function.
-func differences(old, next *metadata.Image) (keys []any) {
-	old, next = old.Plain(), next.Plain()
+// images differ. It shares no code with metadata.Diff, so that it can check that function.
+func differences(old, next *imageContent) (keys []any) {
 	add := func(key any, differs bool) {
 		if differs {
 			keys = append(keys, key)
 		}
 	}
-	add(flagKey("cluster ID"), old.ClusterID != next.ClusterID)
-	add(flagKey("features"), !maps.Equal(old.Features, next.Features))
-	add(flagKey("tombstones"), !maps.EqualFunc(old.Tombstones, next.Tombstones, (*metadata.DeletedTopic).Equal))
-	add(unlistedKey("voters"), !slices.Equal(old.Voters, next.Voters))
-	add(unlistedKey("next producer ID"), old.NextProducerID != next.NextProducerID)
-	for id, topic := range old.TopicsByID {
-		if now := next.TopicsByID[id]; now == nil || now.Name != topic.Name {
+	add(flagKey("cluster ID"), old.clusterID != next.clusterID)
+	add(flagKey("features"), !maps.Equal(old.features, next.features))
+	add(flagKey("tombstones"), !maps.EqualFunc(old.tombstones, next.tombstones, (*metadata.DeletedTopic).Equal))
+	add(unlistedKey("voters"), !slices.Equal(old.voters, next.voters))
+	add(unlistedKey("next producer ID"), old.nextProducerID != next.nextProducerID)
+	for id, topic := range old.topics {
+		if now := next.topics[id]; now == nil || now.Name != topic.Name {
 			keys = append(keys, deletedTopic{id, topic.Name})
 		}
 	}
-	for id, topic := range next.TopicsByID {
-		before := old.TopicsByID[id]
+	for id, topic := range next.topics {
+		before := old.topics[id]
 		if before == topic {
 			continue
 		}
@@ -323,24 +362,18 @@ func differences(old, next *metadata.Image) (keys []any) {
 			}
 		}
 	}
-	keys = appendChanged(keys, old.Brokers, next.Brokers, (*metadata.Broker).Equal)
-	for _, key := range appendChanged(nil, old.Tiers, next.Tiers, func(a, b metadata.Tier) bool { return a == b }) {
+	keys = appendChanged(keys, old.brokers, next.brokers, (*metadata.Broker).Equal)
+	for _, key := range appendChanged(nil, old.tiers, next.tiers, func(a, b metadata.Tier) bool { return a == b }) {
 		id := key.(metadata.PartitionID).TopicID
-		add(key, next.TopicsByID[id] != nil || old.TopicsByID[id] == nil) // a deleted topic implies its tiers
+		add(key, next.topics[id] != nil || old.topics[id] == nil) // a deleted topic implies its tiers
 	}
-	keys = appendChanged(keys, old.Configs, next.Configs, maps.Equal)
-	keys = appendChanged(keys, old.Quotas, next.Quotas, maps.Equal)
-	keys = appendChanged(keys, old.Scram, next.Scram, func(a, b *metadata.ScramCredential) bool {
+	keys = appendChanged(keys, old.configs, next.configs, maps.Equal)
+	keys = appendChanged(keys, old.quotas, next.quotas, maps.Equal)
+	keys = appendChanged(keys, old.scram, next.scram, func(a, b *metadata.ScramCredential) bool {
 		// Also compare the printed form, in which an empty slice equals a nil one.
 		return reflect.DeepEqual(a, b) || fmt.Sprint(*a) == fmt.Sprint(*b)
 	})
-	if !slices.Equal(old.ACLs, next.ACLs) {
-		before, after := map[any]bool{}, map[any]bool{}
-		addKeys(before, old.ACLs, true)
-		addKeys(after, next.ACLs, true)
-		keys = appendChanged(keys, before, after, func(_, _ bool) bool { return true })
-	}
-	return keys
+	return appendChanged(keys, old.acls, next.acls, func(_, _ bool) bool { return true })
 }
 
 // appendChanged appends the keys that only one of two maps has, or whose values differ.

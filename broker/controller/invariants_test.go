@@ -18,6 +18,7 @@ import (
 	"odradek/broker/controller/decide"
 	"odradek/broker/controller/internal/raftnode"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/logreport"
 )
 
@@ -30,7 +31,7 @@ func TestViolatingDecisionIsRejectedAndControllerContinues(t *testing.T) {
 		last := metadata.Broker{ID: 9, Epoch: math.MaxInt64, DirectoryID: metadata.UUID{9}, ControllerAddress: address(9), Fenced: true}
 		a, committed := n.active.Load(), make(chan error)
 		a.post(func() {
-			_, err := a.propose(n.Current(), metadata.Batch{BaseVersion: n.Current().Version, Records: []metadata.Record{&metadata.BrokerRecord{Broker: last}}})
+			_, err := a.propose(n.Image(), metadata.Batch{BaseVersion: n.Image().Version, Records: []metadata.Record{&metadata.BrokerRecord{Broker: last}}})
 			committed <- err
 		})
 		testutil.Must(t, <-committed)
@@ -42,11 +43,11 @@ func TestViolatingDecisionIsRejectedAndControllerContinues(t *testing.T) {
 			req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 		}
 		strict.Expect(t, "controller/registration")
-		version, count := n.Current().Version, invariant.Counts()["controller"]
+		version, count := n.Image().Version, invariant.Counts()["controller"]
 		if resp, err := n.Request(t.Context(), req); !errors.Is(err, errRejectedDecision) {
 			t.Errorf("Request = %+v, %v; want errRejectedDecision", resp, err)
 		}
-		if got := n.Current().Version; got != version {
+		if got := n.Image().Version; got != version {
 			t.Errorf("the metadata version changed from %d to %d, want nothing written", version, got)
 		}
 		if counted, logged := invariant.Counts()["controller"]-count, log.with("is violated"); counted != 1 || len(logged) != 1 {
@@ -64,7 +65,7 @@ func auditedImages(t *testing.T) (audit *imageAudit, old, next *metadata.Image, 
 		&metadata.PartitionRecord{TopicID: id, Partition: metadata.Partition{Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1}},
 		&metadata.ScramRecord{User: metadata.ScramUser{Name: "ann"}},
 	}}
-	audit, old = &imageAudit{}, metadata.NewIndexedImage()
+	audit, old = &imageAudit{}, metadata.NewImage()
 	old.Version = batch.BaseVersion
 	next, delta, err := old.Apply(batch)
 	testutil.Must(t, errors.Join(err, audit.applied(old, batch, next), audit.check(next), checkDelta(old, next, delta)))
@@ -140,7 +141,8 @@ func TestWrongSessionIsAViolation(t *testing.T) {
 func TestUnrecordedReportIsAViolation(t *testing.T) {
 	now, image := time.Unix(1000, 0), metadata.NewImage()
 	topic := &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}}
-	image.Brokers[1], image.Topics["t"], image.TopicsByID[topic.ID] = &metadata.Broker{ID: 1}, topic, topic
+	image.Brokers[1] = &metadata.Broker{ID: 1}
+	metadatatest.SetTopic(image, topic)
 	heartbeat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1}
 	logreport.Attach(heartbeat, []logreport.Report{{TopicID: topic.ID}})
 	full := &kmsg.AssignReplicasToDirsRequest{BrokerID: 1, Directories: []kmsg.AssignReplicasToDirsRequestDirectory{{

@@ -74,7 +74,7 @@ func (m *membership) run(ctx context.Context) {
 // one. It returns early if this node transfers its leadership.
 func (m *membership) reconcile(ctx context.Context) error {
 	for ctx.Err() == nil {
-		servers, image, members := m.c.raft.Servers(), m.c.Current(), m.c.members(m.c.sessionSnapshot(), time.Now())
+		servers, image, members := m.c.raft.Servers(), m.c.Image(), m.c.members(m.c.sessionSnapshot(), time.Now())
 		voters := m.c.voters()
 		step := nextStep(servers, image, voters, members)
 		if step == nil {

@@ -339,15 +339,10 @@ func (c *Controller) wantsHeartbeat(image *metadata.Image, wantedFence bool) boo
 
 // cordoned returns the IDs of the data directories if all of them are cordoned, and nil otherwise.
 func (c *Controller) cordoned(image *metadata.Image) (ids [][16]byte) {
-	var paths []string
-	switch {
-	case c.cfg.CordonedIndexed != nil:
-		paths = c.cfg.CordonedIndexed(image)
-	case c.cfg.Cordoned != nil:
-		paths = c.cfg.Cordoned(c.plainForm(image))
-	default:
+	if c.cfg.Cordoned == nil {
 		return nil
 	}
+	paths := c.cfg.Cordoned(image)
 	for _, d := range c.cfg.DataDirs {
 		if d.Err != nil {
 			continue

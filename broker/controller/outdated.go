@@ -18,5 +18,5 @@ func (c *Controller) logOutdated(req *kmsg.BrokerRegistrationRequest, resp *kmsg
 		return
 	}
 	c.cfg.Logger.Error("node refused: its release does not know the features that the cluster has finalized; start it with the release that the other nodes run",
-		"node", req.BrokerID, "metadata.version", metadata.LevelName(c.Current().Level()))
+		"node", req.BrokerID, "metadata.version", metadata.LevelName(c.Image().Level()))
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -150,8 +151,8 @@ func TestJoiningNodeReceivesSnapshot(t *testing.T) {
 	joiner.Subscribe(func(_ *metadata.Image, d *metadata.Delta) { deltas = append(deltas, d) })
 	c.waitAlive(10 * time.Second)
 	c.sameImages()
-	if len(joiner.Image().Topics) != 3 {
-		t.Errorf("topics on the new node = %v, want 3", joiner.Image().Topics)
+	if joiner.Image().TopicCount() != 3 {
+		t.Errorf("topics on the new node = %v, want 3", slices.Collect(joiner.Image().TopicNames("")))
 	}
 	c.start(1, c.kill(1))
 	c.waitAlive(10 * time.Second)

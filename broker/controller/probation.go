@@ -139,7 +139,7 @@ func (a *active) decideRollback(plan *decide.Plan, batch []*pending, now time.Ti
 			plan.RecordFloor(s.node, s.floor)
 		}
 		if s.floor.LeaderEpoch > 0 {
-			a.probation.observeLoss(a.c.Current(), s.node, s.history)
+			a.probation.observeLoss(a.c.Image(), s.node, s.history)
 		}
 	}
 	if !a.probation.rolledBack || len(a.probation.unused) == 0 {

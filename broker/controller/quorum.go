@@ -52,7 +52,7 @@ func (c *Controller) quorum(sessions map[int32]*session, now time.Time) Quorum {
 	if id, ok := c.Leader(); ok {
 		q.LeaderID = id
 	}
-	image := c.Current()
+	image := c.Image()
 	q.MetadataVersion = int64(image.Version)
 	for _, server := range c.raft.Servers() {
 		member := QuorumMember{

@@ -72,7 +72,7 @@ func PlanRecovery(disk env.Disk, dir string) (*Recovery, error) {
 		return nil, damage
 	}
 	r := &Recovery{
-		NodeID: id.NodeID, Image: log.image.Plain(), Index: log.index, Term: log.term, Appended: log.appended, Damage: damage,
+		NodeID: id.NodeID, Image: log.image, Index: log.index, Term: log.term, Appended: log.appended, Damage: damage,
 		disk: disk, dir: path.Join(dir, quorumDir), directory: id.DirectoryID, members: log.members,
 	}
 	if r.Image.ClusterID == "" {

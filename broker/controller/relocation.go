@@ -119,7 +119,7 @@ func (c *Controller) detectRelocation() error {
 // that is as new as this node's registration has a node at them.
 func (c *Controller) adoptFormer(resp *kmsg.BrokerHeartbeatResponse) error {
 	if c.active.Load() == nil {
-		adopted, image := strings.Fields(string(tagged(&resp.UnknownTags, formerTag))), c.Current()
+		adopted, image := strings.Fields(string(tagged(&resp.UnknownTags, formerTag))), c.Image()
 		known := slices.Clone(adopted)
 		if self := image.Brokers[c.cfg.NodeID]; self != nil && self.IncarnationID == c.incarnation {
 			for _, broker := range image.Brokers {

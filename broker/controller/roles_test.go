@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 func TestControllerWithReplicasWarnsOnce(t *testing.T) {
@@ -22,7 +23,7 @@ func TestControllerWithReplicasWarnsOnce(t *testing.T) {
 		var log strings.Builder
 		image := metadata.NewImage()
 		image.Brokers[1] = &metadata.Broker{ID: 1, Features: c.features}
-		image.Topics["t"] = &metadata.Topic{Partitions: []*metadata.Partition{{Replicas: []int32{c.replica}}}}
+		metadatatest.SetTopic(image, &metadata.Topic{Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{c.replica}}}})
 		check := (&Controller{cfg: Config{NodeID: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}}).checkBrokerRole()
 		check(image, nil)
 		check(image, nil)

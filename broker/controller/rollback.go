@@ -113,7 +113,7 @@ func tagged(tags *kmsg.Tags, wanted uint32) (content []byte) {
 }
 
 func (c *Controller) historyReport() historyReport {
-	image, lost := c.Current(), c.rejoin.pending()
+	image, lost := c.Image(), c.rejoin.pending()
 	return historyReport{
 		clusterID: c.identity.Cluster(), term: c.raft.CurrentTerm(), position: image.Position(),
 		floor: lost.Floor, history: cmp.Or(lost.History, image.History()), gaveUp: lost.History != "",
@@ -124,7 +124,7 @@ func (c *Controller) historyReport() historyReport {
 // controller's, and reports whether it did.
 func (a *active) rejectIfDiverged(p *pending) bool {
 	s, ok := historyReportOf(p.req)
-	image := a.c.Current()
+	image := a.c.Image()
 	var code *kerr.Error
 	switch {
 	case !ok || p.conn == nil:
@@ -141,7 +141,7 @@ func (a *active) rejectIfDiverged(p *pending) bool {
 		// report a rollback. Only the current leader can commit the barrier.
 		p.done(nil, 0, errNotActive)
 		return true
-	case a.c.Current().Contains(s.position):
+	case a.c.Image().Contains(s.position):
 		return false
 	default:
 		code = diverged
@@ -174,9 +174,9 @@ func producerIDsByClock(now time.Time) int64 {
 // the node has crashed, and elect leaders from outdated ISRs (see probation).
 func (c *Controller) stopAhead() {
 	if !c.failed() {
-		c.rejoin.raise(decide.FloorOf(c.Current()))
+		c.rejoin.raise(decide.FloorOf(c.Image()))
 		ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-		_, _, _ = c.heartbeat(ctx, metadata.NewIndexedImage(), true, false) // the node stops whatever the outcome
+		_, _, _ = c.heartbeat(ctx, metadata.NewImage(), true, false) // the node stops whatever the outcome
 		cancel()
 	}
 	keep := "stop the voters"
@@ -185,7 +185,7 @@ func (c *Controller) stopAhead() {
 	}
 	c.supersede(fmt.Errorf("%w: the quorum's log went backwards, as after a restore from a backup, and lacks changes that this node has applied "+
 		"(up to version %d). To keep them, %s and run `odradek quorum recover --data %s`. To give them up and follow the quorum, "+
-		"start this node again: it then sets aside the records that the current leaders lack", ErrSuperseded, c.Current().Version, keep, c.cfg.Dir))
+		"start this node again: it then sets aside the records that the current leaders lack", ErrSuperseded, c.Image().Version, keep, c.cfg.Dir))
 }
 
 // supersede stops the node, and records that the metadata log must be reset at the next start.
@@ -193,7 +193,7 @@ func (c *Controller) supersede(cause error) {
 	if c.failed() {
 		return
 	}
-	c.fail(errors.Join(cause, c.rejoin.markSuperseded(decide.FloorOf(c.Current()))))
+	c.fail(errors.Join(cause, c.rejoin.markSuperseded(decide.FloorOf(c.Image()))))
 }
 
 // newEntry returns the Raft entry for an encoded batch that was computed from the image base. The
@@ -227,7 +227,7 @@ func (c *Controller) checkCall(call *raft.RPC) error {
 		return err
 	}
 	call.Reader = bytes.NewReader(content)
-	if image, err := metadata.DecodeIndexedSnapshot(content); err == nil { // otherwise Raft reports the error
+	if image, err := metadata.DecodeSnapshot(content); err == nil { // otherwise Raft reports the error
 		return c.beforeSnapshot(req, image)
 	}
 	return nil
@@ -239,7 +239,7 @@ func (c *Controller) checkCall(call *raft.RPC) error {
 func (c *Controller) beforeSnapshot(req *raft.InstallSnapshotRequest, snapshot *metadata.Image) error {
 	// A snapshot that is merely older than this node's image is no sign of a rollback: a leader may
 	// send one.
-	if own := c.Current(); !snapshot.Contains(own.Position()) && !own.Contains(snapshot.Position()) {
+	if own := c.Image(); !snapshot.Contains(own.Position()) && !own.Contains(snapshot.Position()) {
 		c.stopAhead()
 		return ErrSuperseded
 	}

@@ -56,7 +56,7 @@ func (c *Controller) Shutdown(ctx context.Context) error {
 // updateUnverified clears the consequences of an earlier unclean stop if no election can depend on
 // the logs that it left. Each replica has then either rejoined its ISR, or has to before it leads.
 func (c *Controller) updateUnverified() {
-	image := c.Current()
+	image := c.Image()
 	if !c.unverified.Load() || !c.isRegisteredIn(image) {
 		return
 	}
@@ -146,7 +146,7 @@ func (c *Controller) watchQuorum(ctx context.Context, cancel context.CancelCause
 
 // isStopping reports whether a member is in controlled shutdown, according to the local metadata.
 func (c *Controller) isStopping(member raft.ServerID) bool {
-	image := c.Current()
+	image := c.Image()
 	broker := image.Brokers[nodeOf(image, member)]
 	return broker != nil && broker.ShuttingDown
 }

@@ -65,7 +65,7 @@ func (c *Controller) pollVoters(ctx context.Context, broker *metadata.Broker) po
 		voter  int32
 		result probeResult
 	}
-	started, image, voters := time.Now(), c.Current(), c.raft.Voters()
+	started, image, voters := time.Now(), c.Image(), c.raft.Voters()
 	reports := make(chan report, len(voters))
 	for _, voter := range voters {
 		go func() {

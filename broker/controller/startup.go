@@ -38,7 +38,7 @@ func (c *Controller) explainWaiting(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		image := c.Current()
+		image := c.Image()
 		if self := image.Brokers[c.cfg.NodeID]; c.isRegisteredIn(image) && (!self.Fenced || !self.Serves()) {
 			return
 		}
@@ -61,7 +61,7 @@ func (c *Controller) startupBlocker(ctx context.Context) (reason, voters string)
 		switch {
 		case !c.isReady():
 			return "logs are still being opened", ""
-		case !c.isRegisteredIn(c.Current()):
+		case !c.isRegisteredIn(c.Image()):
 			return "the metadata on this node has not caught up with its registration", ""
 		}
 		return "the active controller has not unfenced this node", ""

@@ -32,7 +32,7 @@ type storedLog struct {
 // readLog replays the snapshot and the log in a quorum's directory. It doesn't start Raft, and
 // modifies no files. If it fails, it also returns the state that it had reached before the error.
 func readLog(disk env.Disk, dir string) (*storedLog, error) {
-	l := &storedLog{image: metadata.NewIndexedImage()}
+	l := &storedLog{image: metadata.NewImage()}
 	return l, l.replay(disk, dir, l.apply)
 }
 
@@ -46,7 +46,7 @@ func (l *storedLog) replay(disk env.Disk, dir string, apply func(*raft.Log) erro
 
 // StoredMetadata reads the metadata log in a node's metadata directory, without opening the
 // controller. It returns the image and the number of quorum members as of the end of the log. The
-// image is in indexed form, is empty for a new directory, and may include one uncommitted batch. If
+// image is empty for a new directory, and may include one uncommitted batch. If
 // reading fails, StoredMetadata also returns the state that it had reached before the error.
 func StoredMetadata(disk env.Disk, dir string) (image *metadata.Image, members int, err error) {
 	l, err := readLog(disk, path.Join(dir, quorumDir))
@@ -56,7 +56,7 @@ func StoredMetadata(disk env.Disk, dir string) (image *metadata.Image, members i
 // StoredMetadataAt is like StoredMetadata, but also returns the image with an earlier version. If the
 // log does not cover that version, it returns the nearest image.
 func StoredMetadataAt(disk env.Disk, dir string, version uint64) (at, last *metadata.Image, err error) {
-	l := &storedLog{image: metadata.NewIndexedImage()}
+	l := &storedLog{image: metadata.NewImage()}
 	err = l.replay(disk, path.Join(dir, quorumDir), func(entry *raft.Log) error {
 		if at == nil && l.image.Version >= version {
 			at = l.image

@@ -130,7 +130,7 @@ func (s *succession) untilSilenceCheck() time.Duration {
 }
 
 func (s *succession) hasVanished(leader raft.Server) bool {
-	image, contact := s.c.Current(), s.c.raft.LastContact()
+	image, contact := s.c.Image(), s.c.raft.LastContact()
 	broker := image.Brokers[nodeOf(image, leader.ID)]
 	if time.Since(contact) < s.suspectAfter() || !s.c.watchesSilenceOf(broker) || !s.c.pollVoters(context.Background(), broker).silent {
 		return false
@@ -142,7 +142,7 @@ func (s *succession) hasVanished(leader raft.Server) bool {
 // another node can reach the leader. If so, a firewall is the cause, and an election would depose a
 // healthy leader.
 func (s *succession) isSeenByWitness(leader raft.ServerID) bool {
-	image := s.c.Current()
+	image := s.c.Image()
 	broker := image.Brokers[nodeOf(image, leader)]
 	return broker != nil && s.c.queryWitnesses(context.Background(), broker) == probeAlive
 }

@@ -27,7 +27,7 @@ func TestLeadersCommitTiersAndForgetDeletedTopics(t *testing.T) {
 		}}}); err != nil {
 			t.Fatal(err)
 		}
-		topic := first.Current().Topic("t")
+		topic := first.Image().Topic("t")
 		want := metadata.Tier{Active: true, Version: 1, Start: 5, End: 100, Bytes: 4000, Manifest: "m"}
 		for index, partition := range topic.Partitions {
 			change := metadata.TierChange{TopicID: topic.ID, Index: int32(index), Start: 5, Manifest: "m", Version: 1, End: 100, Bytes: 4000}
@@ -36,7 +36,7 @@ func TestLeadersCommitTiersAndForgetDeletedTopics(t *testing.T) {
 				t.Errorf("a follower's CommitTier = %v, want NOT_LEADER_FOR_PARTITION", err)
 			}
 			err := leader.CommitTier(t.Context(), change)
-			if got := leader.Current().Tier(topic.ID, int32(index)); err != nil || got != want {
+			if got := leader.Image().Tier(topic.ID, int32(index)); err != nil || got != want {
 				t.Errorf("the leader's CommitTier = %v, and its image has %+v; want nil and %+v", err, got, want)
 			}
 		}
@@ -44,12 +44,12 @@ func TestLeadersCommitTiersAndForgetDeletedTopics(t *testing.T) {
 		if _, err := first.Request(t.Context(), &kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}}); err != nil {
 			t.Fatal(err)
 		}
-		if got := first.Current().DeletedTopic(topic.ID); got == nil || got.DeletedAtMs != time.Now().UnixMilli() || got.Tiers[2] != want {
+		if got := first.Image().DeletedTopic(topic.ID); got == nil || got.DeletedAtMs != time.Now().UnixMilli() || got.Tiers[2] != want {
 			t.Errorf("the tombstone is %+v, want one with the time %d and the tiers %+v", got, time.Now().UnixMilli(), want)
 		}
 		for id, n := range c.nodes {
-			if err := n.ForgetDeletedTopic(t.Context(), topic.ID); err != nil || n.Current().DeletedTopic(topic.ID) != nil {
-				t.Errorf("node %d: ForgetDeletedTopic = %v, and the tombstone is %+v; want neither", id, err, n.Current().DeletedTopic(topic.ID))
+			if err := n.ForgetDeletedTopic(t.Context(), topic.ID); err != nil || n.Image().DeletedTopic(topic.ID) != nil {
+				t.Errorf("node %d: ForgetDeletedTopic = %v, and the tombstone is %+v; want neither", id, err, n.Image().DeletedTopic(topic.ID))
 			}
 		}
 	})

@@ -111,7 +111,7 @@ func chosenVoters(image *metadata.Image) map[int32]string {
 // members returns the quorum's members, with their liveness and progress taken from the given
 // sessions.
 func (c *Controller) members(sessions map[int32]*session, now time.Time) (members []decide.Member) {
-	image, voters := c.Current(), c.voters()
+	image, voters := c.Image(), c.voters()
 	for _, m := range c.quorum(sessions, now).Members {
 		_, designated := voters[m.NodeID]
 		member := decide.Member{Directory: directoryOf(m.DirectoryID), Votes: m.Voter, Designated: designated}
@@ -141,7 +141,7 @@ func (a *active) handOverIfRemoved(p *pending) bool {
 	if !removes || req.VoterDirectoryID != a.c.identity.DirectoryID || len(a.c.raft.OtherVoters()) == 0 {
 		return false
 	}
-	if tried := a.newPlan(a.c.Current(), time.Now()).RemoveRaftVoter(req); tried.ErrorCode != 0 {
+	if tried := a.newPlan(a.c.Image(), time.Now()).RemoveRaftVoter(req); tried.ErrorCode != 0 {
 		return false
 	}
 	go func() {

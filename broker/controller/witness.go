@@ -49,7 +49,7 @@ func parseWitness(b []byte) (node int32, incarnation metadata.UUID, err error) {
 func (c *Controller) queryWitnesses(ctx context.Context, broker *metadata.Broker) probeResult {
 	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)
 	defer cancel()
-	image := c.Current()
+	image := c.Image()
 	results, queried := make(chan probeResult, witnessesMax), 0
 	for _, id := range slices.Sorted(maps.Keys(image.Brokers)) {
 		witness := image.Brokers[id]
@@ -82,7 +82,7 @@ func (c *Controller) queryWitness(ctx context.Context, witness, broker *metadata
 // witness serves a witnessKey request: it probes the given process on behalf of the node that sent
 // the request.
 func (c *Controller) witness(node int32, incarnation metadata.UUID) probeResult {
-	broker := c.Current().Brokers[node]
+	broker := c.Image().Brokers[node]
 	if broker == nil || broker.IncarnationID != incarnation {
 		return probeInconclusive
 	}

@@ -18,6 +18,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/replica"
 )
 
@@ -156,7 +157,7 @@ func (h *testNode) lead(leader, epoch int32, isr ...int32) {
 	topic := &metadata.Topic{ID: topicID, Name: "internal", Partitions: []*metadata.Partition{{
 		Replicas: []int32{1, 2}, ISR: isr, Leader: leader, LeaderEpoch: epoch, PartitionEpoch: int32(h.image.Version),
 	}}}
-	image.Topics["internal"], image.TopicsByID[topicID] = topic, topic
+	metadatatest.SetTopic(image, topic)
 	image.Version = h.image.Version + 1
 	delta := metadata.Diff(h.image, image)
 	h.image = image

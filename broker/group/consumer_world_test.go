@@ -13,6 +13,7 @@ import (
 	"odradek/broker/coord"
 	"odradek/broker/group/assign"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // topicNamed returns the ID of a topic. Transcripts use one-letter topic names.
@@ -35,7 +36,7 @@ func (w *world) topics(list []string) {
 		}
 		n, _ := strconv.Atoi(count)
 		topic := &metadata.Topic{ID: topicNamed(name), Name: name, Partitions: slices.Repeat([]*metadata.Partition{{}}, n)}
-		img.Topics[name], img.TopicsByID[topic.ID] = topic, topic
+		metadatatest.SetTopic(img, topic)
 	}
 	var changed []string
 	for _, topic := range metadata.Diff(w.image, img).Topics {

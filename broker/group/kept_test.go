@@ -11,6 +11,7 @@ import (
 	"odradek/broker/base/testutil"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 func keptExample() coord.Record {
@@ -37,7 +38,7 @@ func FuzzKeptOffset(f *testing.F) {
 // A consumer would otherwise find no offset, and start at its auto.offset.reset.
 func TestFetchWaitsForTheOffsetsOfARestoredTopic(t *testing.T) {
 	img, topic := metadata.NewImage(), &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{}}}
-	img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+	metadatatest.SetTopic(img, topic)
 	m := loaded(&Config{Image: func() *metadata.Image { return img }}, nil)
 	fetch := func(group string) kmsg.OffsetFetchResponseGroup {
 		e := m.Fetch(noCaller{}, kmsg.OffsetFetchRequestGroup{Group: group, MemberEpoch: -1})
@@ -58,7 +59,7 @@ func TestFetchWaitsForTheOffsetsOfARestoredTopic(t *testing.T) {
 // The offsets would otherwise return after their deletion.
 func TestDeletionsWaitForTheOffsetsOfARestoredTopic(t *testing.T) {
 	img, topic := metadata.NewImage(), &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{}}}
-	img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+	metadatatest.SetTopic(img, topic)
 	m := loaded(&Config{Image: func() *metadata.Image { return img }}, nil)
 	testutil.Must(t, m.Replay(offsetRecord("g", "other", 0, offset{offset: 1, expiresMs: -1})))
 	testutil.Must(t, m.Replay(keptRecord(offsetRecord("g", metadata.FormatID(topic.ID), 0, offset{offset: 3, expiresMs: -1}))))

@@ -11,19 +11,14 @@ import (
 	"odradek/broker/base/testutil"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/kept"
 )
 
 // recreatedTopic returns metadata in which the topic t has the ID second, and first is kept.
 func recreatedTopic(first, second metadata.UUID) *metadata.Image {
-	img := metadata.NewImage()
-	img.Topics["t"] = &metadata.Topic{ID: second, Name: "t", Partitions: []*metadata.Partition{{}}}
-	img.TopicsByID[second] = img.Topics["t"]
-	deletion := map[string]string{}
-	for _, r := range kept.KeepRecords(&metadata.Topic{ID: first, Name: "t"}, nil, nil, 0, math.MaxInt64) {
-		config := r.(*metadata.ConfigRecord)
-		deletion[config.Key], img.Configs[config.Resource] = config.Value, deletion
-	}
+	img := metadatatest.WithTopics(&metadata.Topic{ID: second, Name: "t", Partitions: []*metadata.Partition{{}}})
+	metadatatest.Apply(img, kept.KeepRecords(&metadata.Topic{ID: first, Name: "t"}, nil, nil, 0, math.MaxInt64)...)
 	return img
 }
 
@@ -109,8 +104,7 @@ func TestRequestsWaitForTheRemovalOfOrphans(t *testing.T) {
 func TestCommitWaitsUntilANameIsVacated(t *testing.T) {
 	displaced, restored := metadata.UUID{1}, metadata.UUID{2}
 	img := recreatedTopic(displaced, restored)
-	renamed := kept.Find(img, displaced).RenamedRecord().(*metadata.ConfigRecord)
-	img.Configs[renamed.Resource][renamed.Key] = renamed.Value
+	metadatatest.Apply(img, kept.Find(img, displaced).RenamedRecord())
 	m := New(&Config{Image: func() *metadata.Image { return img }})
 	if e := commitOffset(m, restored); len(e.Records) > 0 {
 		t.Fatal("a commit was accepted, which vacateNames would attribute to the displaced topic")

@@ -238,9 +238,9 @@ func (d *streamsModel) beat(c *thread, lost bool) {
 // ensureTopic creates a topic or adds partitions to it.
 func (d *streamsModel) ensureTopic(name string, n int32) {
 	list := []string{fmt.Sprintf("%s:%d", name, n)}
-	for other, topic := range d.image.Topics {
-		if other != name {
-			list = append(list, fmt.Sprintf("%s:%d", other, len(topic.Partitions)))
+	for topic := range d.image.AllTopics() {
+		if topic.Name != name {
+			list = append(list, fmt.Sprintf("%s:%d", topic.Name, len(topic.Partitions)))
 		}
 	}
 	slices.Sort(list)

@@ -10,12 +10,13 @@ import (
 	"odradek/broker/group/assign"
 	"odradek/broker/group/streams"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 func TestEachUncommitted(t *testing.T) {
 	topic := &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{}, {}, {}, {}}}
 	img := metadata.NewImage()
-	img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+	metadatatest.SetTopic(img, topic)
 	// Partition 0 has an offset, 2 has the offset -1, 3 is not assigned, and 9 does not exist.
 	assigned := []int32{0, 1, 2, 9}
 	classic := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t", Partitions: assigned}, {Topic: "deleted", Partitions: assigned}}}

@@ -57,7 +57,7 @@ func snapshotLevel(disk env.Disk, name string) (int16, error) {
 	if err != nil {
 		return 0, err
 	}
-	image, err := metadata.DecodeIndexedSnapshot(content)
+	image, err := metadata.DecodeSnapshot(content)
 	if err != nil {
 		return levelOfError(err), nil
 	}

@@ -211,7 +211,7 @@ func verifyRaftSnapshot(disk env.Disk, name string, report *Report) error {
 		return err
 	}
 	report.Bytes += int64(len(content))
-	if _, err := metadata.DecodeIndexedSnapshot(content); err != nil {
+	if _, err := metadata.DecodeSnapshot(content); err != nil {
 		report.file(name, "%v", err)
 	}
 	return nil

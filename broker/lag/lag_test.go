@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/replica"
 )
 
@@ -35,7 +36,7 @@ func (p testPartition) NextTimes(offsets []int64) (times []int64) {
 func TestLagsAreCachedAndSurviveLeaderFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		topic := &metadata.Topic{ID: metadata.UUID{1}, Name: "t", Partitions: []*metadata.Partition{{Leader: 1}, {Leader: metadata.NoLeader}}}
-		image := &metadata.Image{Topics: map[string]*metadata.Topic{"t": topic}}
+		image := metadatatest.WithTopics(topic)
 		end, committed, down := int64(7), int64(4), false
 		m := New(Config{
 			NodeID: 1, Net: memenv.NewNet(), Image: func() *metadata.Image { return image },
@@ -77,7 +78,8 @@ func TestLagsAreCachedAndSurviveLeaderFailure(t *testing.T) {
 		down, committed = true, 6
 		expect(fmt.Sprintf("g/t-0 3 -1ns; h/t-0 2 %v; ", now+2*Interval-7*time.Minute))
 		time.Sleep(Interval)
-		topic.ID = metadata.UUID{2} // a new topic has no previous result
+		topic.ID = metadata.UUID{2}
+		image = metadatatest.WithTopics(topic) // a new topic has no previous result
 		expect("")
 	})
 }

@@ -29,9 +29,6 @@ func (i *Image) Apply(batch Batch) (*Image, *Delta, error) {
 		}
 	}
 	image := b.finish(i.Version + 1)
-	if i.index == nil {
-		image = image.Plain()
-	}
 	return image, b.delta.finish(image.Version, false), nil
 }
 
@@ -39,12 +36,9 @@ func (i *Image) Apply(batch Batch) (*Image, *Delta, error) {
 // changes. Image.Apply uses a Builder. The active controller uses one too, so that each request in
 // a batch sees the effects of the earlier requests.
 type Builder struct {
-	image Image // Invariant: image.index == &index
-	index index
+	image Image
+	index *index // points to image.index
 	delta deltaBuilder
-
-	plainBase bool
-	plain     *Image // cached result of Image for a plain base; nil if outdated
 
 	// These fields record which brokers, topics and configs the builder has already copied from the
 	// base image. Further records modify those copies in place.
@@ -56,41 +50,26 @@ type Builder struct {
 // NewBuilder returns a Builder that starts from base and never changes it.
 func NewBuilder(base *Image) *Builder {
 	b := &Builder{
-		image:      *base.Indexed(),
+		image:      *base,
 		delta:      newDeltaBuilder(),
-		plainBase:  base.index == nil,
 		ownTopics:  map[UUID]bool{},
 		ownConfigs: map[ConfigResource]bool{},
 	}
-	b.index, b.image.index = *b.image.index, &b.index
+	b.index = &b.image.index
 	return b
 }
 
-// Image returns the image with all records applied so far. It has the same Version and the same
-// form (plain or indexed) as the base image. It is valid until the next call of Apply.
-func (b *Builder) Image() *Image {
-	if !b.plainBase {
-		return &b.image
-	}
-	if b.plain == nil {
-		b.plain = b.image.Plain()
-	}
-	return b.plain
-}
-
-// Indexed is like Image, but always returns the indexed form, which takes constant time.
-func (b *Builder) Indexed() *Image { return &b.image }
+// Image returns the image with all records applied so far. It has the same Version as the base
+// image. It is valid until the next call of Apply.
+func (b *Builder) Image() *Image { return &b.image }
 
 // Apply applies one record. After an error (ErrInconsistent), the image is unchanged.
-func (b *Builder) Apply(record Record) error {
-	b.plain = nil
-	return record.apply(b)
-}
+func (b *Builder) Apply(record Record) error { return record.apply(b) }
 
-// finish returns the result as an indexed image that does not keep the builder alive.
+// finish returns the result as an image that does not keep the builder alive.
 func (b *Builder) finish(version uint64) *Image {
-	image, index := b.image, b.index
-	image.Version, image.index = version, &index
+	image := b.image
+	image.Version = version
 	return &image
 }
 

@@ -65,7 +65,7 @@ func Diff(old, new *Image) *Delta {
 			d.broker(id)
 		}
 	}
-	before, after := old.Indexed().index, new.Indexed().index
+	before, after := &old.index, &new.index
 	for _, id := range changedKeys(before.topicsByID, after.topicsByID, func(a, b *Topic) bool { return a == b }) {
 		if topic := after.topicsByID.Get(id); topic != nil {
 			d.diffTopic(before.topicsByID.Get(id), topic)

@@ -27,7 +27,7 @@ func drawUUID(t *rapid.T) (id UUID) {
 
 func drawKind(t *rapid.T, image *Image, k kind) Record {
 	brokers := slices.Sorted(maps.Keys(image.Brokers))
-	topics := slices.Sorted(maps.Keys(image.Topics))
+	topics := slices.Collect(image.TopicNames(""))
 	switch k {
 	case kindCluster:
 		if image.ClusterID == "" {
@@ -53,16 +53,16 @@ func drawKind(t *rapid.T, image *Image, k kind) Record {
 		}
 	case kindTopic:
 		id, name := drawUUID(t), fmt.Sprintf("topic-%d", rapid.IntRange(0, 5).Draw(t, "topic"))
-		if image.Topics[name] == nil && image.TopicsByID[id] == nil && image.DeletedTopic(id) == nil {
+		if image.Topic(name) == nil && image.TopicByID(id) == nil && image.DeletedTopic(id) == nil {
 			return &TopicRecord{ID: id, Name: name}
 		}
 	case kindRemoveTopic:
 		if len(topics) > 0 {
-			return &RemoveTopicRecord{ID: image.Topics[rapid.SampledFrom(topics).Draw(t, "topic")].ID}
+			return &RemoveTopicRecord{ID: image.Topic(rapid.SampledFrom(topics).Draw(t, "topic")).ID}
 		}
 	case kindPartition:
 		if len(topics) > 0 {
-			return drawPartition(t, image.Topics[rapid.SampledFrom(topics).Draw(t, "topic")])
+			return drawPartition(t, image.Topic(rapid.SampledFrom(topics).Draw(t, "topic")))
 		}
 	case kindConfig:
 		resource := ConfigResource{Type: rapid.SampledFrom([]int8{ResourceTopic, ResourceBroker}).Draw(t, "type"), Name: rapid.SampledFrom([]string{"", "1", "topic-1"}).Draw(t, "name")}
@@ -94,13 +94,13 @@ func drawKind(t *rapid.T, image *Image, k kind) Record {
 		return &VotersRecord{Nodes: nodes}
 	case kindTier:
 		if len(topics) > 0 {
-			topic := image.Topics[rapid.SampledFrom(topics).Draw(t, "topic")]
+			topic := image.Topic(rapid.SampledFrom(topics).Draw(t, "topic"))
 			if index := rapid.Int32Range(0, 2).Draw(t, "index"); topic.Partition(index) != nil {
 				return &TierRecord{TopicID: topic.ID, Index: index, Tier: drawTier(t, image.Tier(topic.ID, index))}
 			}
 		}
 	case kindDeletedTopic:
-		if id := drawUUID(t); image.TopicsByID[id] == nil && image.DeletedTopic(id) == nil {
+		if id := drawUUID(t); image.TopicByID(id) == nil && image.DeletedTopic(id) == nil {
 			return &DeletedTopicRecord{Topic: DeletedTopic{
 				ID: id, Name: "deleted", DeletedAtMs: rapid.Int64().Draw(t, "time"), ReplicationFactor: 3,
 				Configs: map[string]string{"a": rapid.String().Draw(t, "value"), "b": ""}, Tiers: []Tier{{}, drawTier(t, Tier{})},

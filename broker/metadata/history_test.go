@@ -52,7 +52,7 @@ func TestOldBranchesAreRemovedAndTrusted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := len(image.Configs[historyResource]); got != aging.BranchesMax.Value() || !image.Contains(first.Position()) {
+	if got := len(image.Config(historyResource)); got != aging.BranchesMax.Value() || !image.Contains(first.Position()) {
 		t.Errorf("got %d branches, want %d; contains its first image: %v", got, aging.BranchesMax.Value(), image.Contains(first.Position()))
 	}
 	if other := (Position{image.Version - 1, "other"}); image.Contains(other) {

@@ -25,9 +25,9 @@ const NoLeader int32 = -1
 
 // Image is the complete metadata at one version. It is immutable, so readers share it without locks.
 //
-// The fields Topics, TopicsByID, Configs, Quotas, Scram, ACLs, Tiers and Tombstones are nil in an
-// indexed image (see [Image.Indexed]). Methods such as [Image.Topic] and [Image.Config] work on
-// every image.
+// Methods such as [Image.Topic] and [Image.Config] return the topics, configs, quotas, credentials,
+// ACLs, tiers and tombstones. The zero Image is empty and can be read, but records apply only to an
+// image that derives from [NewImage].
 type Image struct {
 	// Version is the number of batches applied. A batch applies only to the version from which it
 	// was computed.
@@ -35,35 +35,20 @@ type Image struct {
 	// ClusterID is empty until the first batch sets it.
 	ClusterID string
 	Brokers   map[int32]*Broker
-	// Topics by name; TopicsByID holds the same topics.
-	Topics     map[string]*Topic
-	TopicsByID map[UUID]*Topic
-	// Configs holds the dynamic configs. The resource name is a topic's or group's name, a broker's
-	// ID in decimal, or "" for the cluster-wide broker default.
-	Configs map[ConfigResource]map[string]string
 	// Features holds the finalized feature levels by name. Level 0 is omitted.
 	Features map[string]int16
-	// Quotas holds the client quotas.
-	Quotas map[QuotaEntity]Quotas
-	// Scram holds the users' SCRAM credentials.
-	Scram map[ScramUser]*ScramCredential
-	// ACLs is sorted by CompareACLs, and has no duplicates.
-	ACLs []ACL
 	// Voters lists the desired voters of the metadata quorum in ascending order. It is nil while
 	// the nodes' configurations determine them (see VotersRecord).
 	Voters []int32
 	// NextProducerID is the first producer ID that has not been allocated.
 	NextProducerID int64
-	// Tiers holds the state in the object store of the partitions that are or have been tiered.
-	Tiers map[PartitionID]Tier
-	// Tombstones holds the deleted topics whose objects have not been purged yet.
-	Tombstones map[UUID]*DeletedTopic
 
-	index *index // nil in a plain image
+	index index
 }
 
 // ConfigResource identifies a set of configs. Type is Kafka's resource type: 2 topic, 4 broker, 16
-// client metrics, 32 group.
+// client metrics, 32 group. Name is a topic's or group's name, a broker's ID in decimal, or "" for the
+// cluster-wide broker default.
 type ConfigResource struct {
 	Type int8
 	Name string
@@ -149,17 +134,7 @@ type Partition struct {
 
 // NewImage returns the empty image, which has version 0.
 func NewImage() *Image {
-	return &Image{
-		Brokers:    map[int32]*Broker{},
-		Topics:     map[string]*Topic{},
-		TopicsByID: map[UUID]*Topic{},
-		Configs:    map[ConfigResource]map[string]string{},
-		Features:   map[string]int16{},
-		Quotas:     map[QuotaEntity]Quotas{},
-		Scram:      map[ScramUser]*ScramCredential{},
-		Tiers:      map[PartitionID]Tier{},
-		Tombstones: map[UUID]*DeletedTopic{},
-	}
+	return &Image{Brokers: map[int32]*Broker{}, Features: map[string]int16{}, index: emptyIndex}
 }
 
 // Reassigning reports whether the partition is being moved to other replicas.

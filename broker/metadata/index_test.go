@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"maps"
 	"reflect"
 	"strings"
 	"testing"
@@ -9,25 +10,32 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestIndexedAndPlainImagesAgree(t *testing.T) {
+// equalImages reports whether two images have the same content. reflect.DeepEqual can't compare their
+// indexes, whose shape depends on the order of the changes.
+func equalImages(a, b *Image) bool {
+	content := func(image Image) []any {
+		x := image.index
+		image.index = index{}
+		return []any{
+			image, maps.Collect(x.topics.All()), maps.Collect(x.topicsByID.All()), maps.Collect(x.dotted.All()),
+			maps.Collect(x.configs.All()), maps.Collect(x.quotas.All()), maps.Collect(x.scram.All()),
+			maps.Collect(x.acls.All()), maps.Collect(x.tiers.All()), maps.Collect(x.tombstones.All()),
+		}
+	}
+	return reflect.DeepEqual(content(*a), content(*b))
+}
+
+func TestLaterBatchesDoNotModifyEarlierImages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		plain, indexed := NewImage(), NewIndexedImage()
+		image := NewImage()
 		earlier := map[*Image][]byte{}
 		for range rapid.IntRange(1, 15).Draw(t, "batches") {
-			earlier[indexed] = AppendSnapshot(nil, indexed)
-			batch := drawBatch(t, plain)
-			nextPlain, want, _ := plain.Apply(batch)
-			nextIndexed, got, err := indexed.Apply(batch)
+			earlier[image] = AppendSnapshot(nil, image)
+			next, _, err := image.Apply(drawBatch(t, image))
 			if err != nil {
 				t.Fatal(err)
 			}
-			plain, indexed = nextPlain, nextIndexed
-			if !reflect.DeepEqual(got, want) {
-				t.Fatalf("delta of the indexed image = %+v, want %+v", got, want)
-			}
-			if !reflect.DeepEqual(indexed.Plain(), plain) {
-				t.Fatalf("plain form of the indexed image = %+v, want %+v", indexed.Plain(), plain)
-			}
+			image = next
 		}
 		for image, want := range earlier {
 			if !bytes.Equal(AppendSnapshot(nil, image), want) {
@@ -40,7 +48,7 @@ func TestIndexedAndPlainImagesAgree(t *testing.T) {
 func TestCollidingTopicMatchesAScan(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.StringMatching(`a[._a]{1,2}`)
-		b := NewBuilder(NewIndexedImage())
+		b := NewBuilder(NewImage())
 		for n, name := range rapid.SliceOfN(names, 0, 12).Draw(t, "toggled topics") {
 			var record Record = &TopicRecord{ID: UUID{byte(n + 1)}, Name: name}
 			if old := b.Image().Topic(name); old != nil {

@@ -89,18 +89,18 @@ func checkSnapshot(t *rapid.T, image *Image) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !reflect.DeepEqual(restored, image) {
+	if !equalImages(restored, image) {
 		t.Fatalf("restored image = %+v\nwant %+v", restored, image)
 	}
 	if d := Diff(image, restored); len(d.Topics)+len(d.Brokers)+len(d.Configs)+len(d.Tiers) > 0 || d.ACLs || d.DeletedTopics {
 		t.Fatalf("Diff of equal images = %+v, want it empty", d)
 	}
-	if len(image.Topics) != len(image.TopicsByID) {
-		t.Fatal("Topics and TopicsByID have different sizes")
+	if image.TopicCount() != image.index.topicsByID.Len() {
+		t.Fatal("the indexes by name and by ID have different sizes")
 	}
-	for name, topic := range image.Topics {
-		if image.TopicsByID[topic.ID] != topic || topic.Name != name {
-			t.Fatalf("topic %s differs between Topics and TopicsByID", name)
+	for name, topic := range image.index.topics.All() {
+		if image.TopicByID(topic.ID) != topic || topic.Name != name {
+			t.Fatalf("topic %s differs between the indexes by name and by ID", name)
 		}
 	}
 }
@@ -207,7 +207,7 @@ func TestGoldenSnapshot(t *testing.T) {
 	}
 	golden := goldenFile(t, "testdata/snapshot.hex", AppendSnapshot(nil, image))
 	decoded, err := DecodeSnapshot(golden)
-	if err != nil || !reflect.DeepEqual(decoded, image) {
+	if err != nil || !equalImages(decoded, image) {
 		t.Errorf("DecodeSnapshot = %+v, %v; want the image that was encoded", decoded, err)
 	}
 	for name, at := range map[string]int{"another format": 0, "another kind": 3, "another version of a record": 4} {

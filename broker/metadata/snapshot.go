@@ -15,15 +15,6 @@ func AppendSnapshot(b []byte, image *Image) []byte {
 // DecodeSnapshot decodes an image that occupies all of b. It returns ErrCorrupt, ErrUnknown or
 // ErrInconsistent.
 func DecodeSnapshot(b []byte) (*Image, error) {
-	image, err := DecodeIndexedSnapshot(b)
-	if err != nil {
-		return nil, err
-	}
-	return image.Plain(), nil
-}
-
-// DecodeIndexedSnapshot is like DecodeSnapshot, but returns the indexed form; see [Image.Indexed].
-func DecodeIndexedSnapshot(b []byte) (*Image, error) {
 	batch, err := decodeRecords(b, formatSnapshot)
 	if err != nil {
 		return nil, err
@@ -38,7 +29,6 @@ func DecodeIndexedSnapshot(b []byte) (*Image, error) {
 }
 
 func (i *Image) records() []Record {
-	i = i.Indexed()
 	var records []Record
 	if i.ClusterID != "" {
 		records = append(records, &ClusterRecord{ClusterID: i.ClusterID})

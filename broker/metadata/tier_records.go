@@ -63,25 +63,17 @@ type ForgetTopicRecord struct {
 // Tier returns the state of a partition in the object store. It returns the zero value if the
 // partition has never been tiered, or doesn't exist.
 func (i *Image) Tier(topicID UUID, index int32) Tier {
-	if i.index == nil {
-		return i.Tiers[PartitionID{topicID, index}]
-	}
 	return i.index.tiers.Get(PartitionID{topicID, index})
 }
 
 // AllTiers returns the partitions whose Tier is not the zero value, ordered by topic ID and index.
-func (i *Image) AllTiers() iter.Seq2[PartitionID, Tier] { return i.Indexed().index.tiers.All() }
+func (i *Image) AllTiers() iter.Seq2[PartitionID, Tier] { return i.index.tiers.All() }
 
 // DeletedTopic returns the tombstone with a topic ID, or nil.
-func (i *Image) DeletedTopic(id UUID) *DeletedTopic {
-	if i.index == nil {
-		return i.Tombstones[id]
-	}
-	return i.index.tombstones.Get(id)
-}
+func (i *Image) DeletedTopic(id UUID) *DeletedTopic { return i.index.tombstones.Get(id) }
 
 // DeletedTopics returns the tombstones in the order of their IDs. Several may have the same name.
-func (i *Image) DeletedTopics() iter.Seq[*DeletedTopic] { return i.Indexed().index.tombstones.Values() }
+func (i *Image) DeletedTopics() iter.Seq[*DeletedTopic] { return i.index.tombstones.Values() }
 
 func (r *TierRecord) apply(b *Builder) error {
 	if b.image.TopicByID(r.TopicID).Partition(r.Index) == nil {

@@ -39,7 +39,7 @@ func tieredImage(t *testing.T, partitions int32, topics ...UUID) *Image {
 			records = append(records, &PartitionRecord{TopicID: id, Index: index}, &TierRecord{TopicID: id, Index: index, Tier: goldenTier})
 		}
 	}
-	image, _ := mustApply(t, NewIndexedImage(), records...)
+	image, _ := mustApply(t, NewImage(), records...)
 	return image
 }
 
@@ -48,9 +48,9 @@ func TestGoldenTierFormats(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(batch, goldenTierBatch) {
 		t.Errorf("DecodeBatch = %+v, %v; want goldenTierBatch", batch, err)
 	}
-	want := tieredImage(t, 2, UUID{5, 6}).Plain()
+	want := tieredImage(t, 2, UUID{5, 6})
 	image, err := DecodeSnapshot(goldenFile(t, "testdata/snapshot-tiers.hex", AppendSnapshot(nil, want)))
-	if err != nil || !reflect.DeepEqual(image, want) {
+	if err != nil || !equalImages(image, want) {
 		t.Errorf("DecodeSnapshot = %+v, %v; want the image that was encoded", image, err)
 	}
 	for _, record := range goldenTierBatch.Records {

@@ -11,6 +11,7 @@ import (
 	_ "odradek/broker/base/steady"
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 var start = time.Unix(1_700_000_000, 0)
@@ -27,7 +28,7 @@ var anyone = metadata.QuotaName{Kind: metadata.QuotaDefault}
 
 func managerWith(quotas map[metadata.QuotaEntity]metadata.Quotas) *Manager {
 	m := New(counting)
-	m.Apply(&metadata.Image{Quotas: quotas}, &metadata.Delta{Quotas: true})
+	m.Apply(metadatatest.WithQuotas(quotas), &metadata.Delta{Quotas: true})
 	return m
 }
 
@@ -93,15 +94,15 @@ func TestMostSpecificQuotaApplies(t *testing.T) {
 	// Add quotas from the least specific, so that each new one takes precedence.
 	for i := len(levels) - 1; i >= 0; i-- {
 		quotas[levels[i].entity] = metadata.Quotas{"producer_byte_rate": float64(i), "request_percentage": 7}
-		limit, sharer, ok := limitOf(&metadata.Image{Quotas: quotas}, ProduceBytes, Who{"u", "c"})
+		limit, sharer, ok := limitOf(metadatatest.WithQuotas(quotas), ProduceBytes, Who{"u", "c"})
 		if !ok || limit != float64(i) || sharer != levels[i].sharer {
 			t.Errorf("level %d: got limit %v shared by %v (found: %v), want the level's own limit and identity", i, limit, sharer, ok)
 		}
 	}
-	if _, _, ok := limitOf(&metadata.Image{Quotas: quotas}, ProduceBytes, Who{"x", "y"}); !ok {
+	if _, _, ok := limitOf(metadatatest.WithQuotas(quotas), ProduceBytes, Who{"x", "y"}); !ok {
 		t.Error("the default quota does not apply to an unknown client")
 	}
-	if _, _, ok := limitOf(&metadata.Image{Quotas: quotas}, Mutations, Who{"u", "c"}); ok {
+	if _, _, ok := limitOf(metadatatest.WithQuotas(quotas), Mutations, Who{"u", "c"}); ok {
 		t.Error("got a mutation limit, although none is set")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // lone returns a partition whose leader is the only running node.
@@ -20,10 +21,8 @@ func lone(b *testing.B, replicas ...int32) *Partition {
 	}
 	b.Cleanup(func() { m.Close() })
 	topic := &metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: replicas, ISR: replicas, Leader: 1}}}
-	img := &metadata.Image{
-		Topics: map[string]*metadata.Topic{"t": topic}, TopicsByID: map[metadata.UUID]*metadata.Topic{topicID: topic},
-		Brokers: map[int32]*metadata.Broker{1: {ID: 1, Epoch: 1}, 2: {ID: 2, Epoch: 2}, 3: {ID: 3, Epoch: 3}},
-	}
+	img := metadatatest.WithTopics(topic)
+	img.Brokers = map[int32]*metadata.Broker{1: {ID: 1, Epoch: 1}, 2: {ID: 2, Epoch: 2}, 3: {ID: 3, Epoch: 3}}
 	m.Apply(img, metadata.Diff(&metadata.Image{}, img))
 	<-m.Ready()
 	p, err := m.Partition(topicID, 0)

@@ -23,6 +23,7 @@ import (
 	"odradek/broker/env/memenv"
 	"odradek/broker/env/room"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/record"
 	"odradek/broker/tier"
 	"odradek/broker/tier/store"
@@ -116,7 +117,7 @@ func defaultSettings() TopicSettings {
 // testCluster runs f in a synctest bubble with n running nodes.
 func testCluster(t *testing.T, n int, f func(c *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, net: memenv.NewNet(), nodes: map[int32]*node{}, settings: defaultSettings(), keys: config.Defaults().Replicas, logDirs: []LogDir{{Path: "data"}}, logTo: t.Output(), image: &metadata.Image{}}
+		c := &cluster{t: t, net: memenv.NewNet(), nodes: map[int32]*node{}, settings: defaultSettings(), keys: config.Defaults().Replicas, logDirs: []LogDir{{Path: "data"}}, logTo: t.Output(), image: metadata.NewImage()}
 		for id := int32(1); id <= int32(n); id++ {
 			nd := &node{cluster: c, id: id, disk: memenv.NewDisk()}
 			c.nodes[id] = nd
@@ -265,7 +266,7 @@ func (c *cluster) change(f func(img *metadata.Image)) {
 // cluster's settings, regardless of the key.
 func (c *cluster) configure(key, value string) {
 	c.change(func(img *metadata.Image) {
-		img.Configs = map[metadata.ConfigResource]map[string]string{{Type: metadata.ResourceTopic, Name: "t"}: {key: value}}
+		metadatatest.SetTopicConfig(img, "t", map[string]string{key: value})
 	})
 }
 
@@ -300,18 +301,13 @@ func (c *cluster) create(id metadata.UUID, replicas ...int32) {
 		topic := &metadata.Topic{ID: id, Name: "t", Partitions: []*metadata.Partition{{
 			Replicas: replicas, ISR: replicas, Leader: replicas[0], LastKnownLeader: -1,
 		}}}
-		img.Topics, img.TopicsByID = copyMap(img.Topics), copyMap(img.TopicsByID)
-		img.Topics["t"], img.TopicsByID[id] = topic, topic
+		metadatatest.SetTopic(img, topic)
 	})
 	c.settle()
 }
 
 func (c *cluster) delete(id metadata.UUID) {
-	c.change(func(img *metadata.Image) {
-		img.Topics, img.TopicsByID = copyMap(img.Topics), copyMap(img.TopicsByID)
-		delete(img.Topics, img.TopicsByID[id].Name)
-		delete(img.TopicsByID, id)
-	})
+	c.change(func(img *metadata.Image) { metadatatest.RemoveTopic(img, id) })
 }
 
 // settle waits for pending work, including the backoff after a fetch that arrived before its leader
@@ -327,13 +323,12 @@ func (c *cluster) update(f func(p *metadata.Partition)) {
 }
 
 func updatePartition(img *metadata.Image, id metadata.UUID, f func(p *metadata.Partition)) {
-	topic := *img.TopicsByID[id]
+	topic := *img.TopicByID(id)
 	p := *topic.Partitions[0]
 	p.PartitionEpoch++
 	f(&p)
 	topic.Partitions = []*metadata.Partition{&p}
-	img.Topics, img.TopicsByID = copyMap(img.Topics), copyMap(img.TopicsByID)
-	img.Topics[topic.Name], img.TopicsByID[id] = &topic, &topic
+	metadatatest.SetTopic(img, &topic)
 }
 
 // elect makes a node the leader in a new epoch, with the given ISR.
@@ -345,7 +340,7 @@ func (c *cluster) elect(leader int32, isr ...int32) {
 func (c *cluster) registration() *metadata.Partition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.image.TopicsByID[topicID].Partitions[0]
+	return c.image.TopicByID(topicID).Partitions[0]
 }
 
 // alter handles AlterPartition as the controller does.
@@ -369,7 +364,7 @@ func (c *cluster) alter(req *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionRe
 				c.changeLocked(func(img *metadata.Image) {
 					updatePartition(img, rt.TopicID, func(p *metadata.Partition) { p.ISR = isr })
 				})
-				now := c.image.TopicsByID[rt.TopicID].Partitions[0]
+				now := c.image.TopicByID(rt.TopicID).Partitions[0]
 				result.LeaderID, result.LeaderEpoch, result.ISR, result.PartitionEpoch = now.Leader, now.LeaderEpoch, now.ISR, now.PartitionEpoch
 			}
 			topic.Partitions = append(topic.Partitions, result)
@@ -393,7 +388,7 @@ func (c *cluster) assign(req *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignRep
 	}
 	for _, directory := range req.Directories {
 		for _, rt := range directory.Topics {
-			if c.image.TopicsByID[rt.TopicID] == nil {
+			if c.image.TopicByID(rt.TopicID) == nil {
 				continue
 			}
 			c.changeLocked(func(img *metadata.Image) {
@@ -432,7 +427,7 @@ func (c *cluster) validateAlter(req *kmsg.AlterPartitionRequest, id metadata.UUI
 			return code
 		}
 	}
-	p := c.image.TopicsByID[id].Partition(rp.Partition)
+	p := c.image.TopicByID(id).Partition(rp.Partition)
 	switch {
 	case p == nil:
 		return kerr.UnknownTopicID.Code

@@ -23,7 +23,7 @@ func TestFollowerReplicatesWhileAnotherPartitionWaitsForItsDisk(t *testing.T) {
 		"truncation": func(c *cluster) {
 			elect := func(leader int32) {
 				c.change(func(img *metadata.Image) {
-					updatePartition(img, img.Topics["t0"].ID, func(p *metadata.Partition) { p.Leader, p.LeaderEpoch = leader, p.LeaderEpoch+1 })
+					updatePartition(img, img.Topic("t0").ID, func(p *metadata.Partition) { p.Leader, p.LeaderEpoch = leader, p.LeaderEpoch+1 })
 				})
 				c.settle()
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 func TestISRShrinksAndGrows(t *testing.T) {
@@ -134,7 +135,7 @@ func TestIneligibleReplicaIsProposedAgain(t *testing.T) {
 		c.mu.Lock()
 		before := c.image
 		c.mu.Unlock()
-		if len(before.TopicsByID[topicID].Partitions[0].ISR) != 2 {
+		if len(before.TopicByID(topicID).Partitions[0].ISR) != 2 {
 			t.Fatal("the follower didn't join")
 		}
 		c.mu.Lock()
@@ -213,7 +214,7 @@ func TestMinISRChangeTakesEffectImmediately(t *testing.T) {
 		c.configure("min.insync.replicas", "2")
 		c.produce(1, -1, "a", 1).want(t, kerr.NotEnoughReplicas)
 		c.settings.MinInsyncReplicas = 1
-		c.change(func(img *metadata.Image) { img.Configs = nil })
+		c.change(func(img *metadata.Image) { metadatatest.SetTopicConfig(img, "t", nil) })
 		c.produce(1, -1, "a", 1).want(t, nil)
 	})
 }

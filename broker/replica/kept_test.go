@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/kept"
 )
 
 // deleteAndKeep deletes a topic with one partition so that it can be restored.
 func (c *cluster) deleteAndKeep(id metadata.UUID) {
 	var topic *metadata.Topic
-	c.change(func(img *metadata.Image) { topic = img.TopicsByID[id] })
+	c.change(func(img *metadata.Image) { topic = img.TopicByID(id) })
 	c.keep(topic)
 	c.delete(id)
 }
@@ -21,12 +22,7 @@ func (c *cluster) deleteAndKeep(id metadata.UUID) {
 func (c *cluster) keep(topic *metadata.Topic, replicas ...int32) {
 	partitions := []kept.Partition{{Replicas: replicas}}
 	c.change(func(img *metadata.Image) {
-		img.Configs = copyMap(img.Configs)
-		for _, record := range kept.KeepRecords(topic, nil, partitions, 0, math.MaxInt64) {
-			config := record.(*metadata.ConfigRecord)
-			img.Configs[config.Resource] = copyMap(img.Configs[config.Resource])
-			img.Configs[config.Resource][config.Key] = config.Value
-		}
+		metadatatest.Apply(img, kept.KeepRecords(topic, nil, partitions, 0, math.MaxInt64)...)
 	})
 }
 
@@ -128,7 +124,7 @@ func TestRestoredReplicaWaitsForAFailedDirectory(t *testing.T) {
 		c.keep(topic)
 		c.withDirs(dirs...)
 		c.change(func(img *metadata.Image) {
-			img.Topics, img.TopicsByID = map[string]*metadata.Topic{"t": topic}, map[metadata.UUID]*metadata.Topic{topicID: topic}
+			metadatatest.SetTopic(img, topic)
 		})
 		c.settle()
 		c.wantLayout(1, "a: | b failed | c:")

@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 var threeDirs = []LogDir{{Path: "a", ID: metadata.UUID{0xa}, Vital: true}, {Path: "b", ID: metadata.UUID{0xb}}, {Path: "c", ID: metadata.UUID{0xc}}}
@@ -27,9 +28,8 @@ func (c *cluster) withDirs(dirs ...LogDir) {
 // topics creates n topics t0, t1 and so on, each with one partition on all nodes.
 func (c *cluster) topics(n int) {
 	c.change(func(img *metadata.Image) {
-		img.Topics, img.TopicsByID = copyMap(img.Topics), copyMap(img.TopicsByID)
 		for range n {
-			i := len(img.Topics)
+			i := img.TopicCount()
 			replicas := []int32{}
 			for id := int32(1); id <= int32(len(c.nodes)); id++ {
 				replicas = append(replicas, id)
@@ -37,7 +37,7 @@ func (c *cluster) topics(n int) {
 			topic := &metadata.Topic{ID: metadata.UUID{0xff, byte(i)}, Name: fmt.Sprintf("t%d", i), Partitions: []*metadata.Partition{{
 				Replicas: replicas, ISR: replicas, Leader: 1, LastKnownLeader: -1,
 			}}}
-			img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+			metadatatest.SetTopic(img, topic)
 		}
 	})
 	c.settle()
@@ -150,7 +150,7 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 			t.Errorf("%d directories have failed, want 1", got)
 		}
 		for topic, leader := range []int32{1, 2, 1} {
-			reg := c.image.Topics[fmt.Sprintf("t%d", topic)].Partitions[0]
+			reg := c.image.Topic(fmt.Sprintf("t%d", topic)).Partitions[0]
 			if reg.Leader != leader || len(reg.ISR) != map[int32]int{1: 2, 2: 1}[leader] {
 				t.Errorf("t%d = %+v, want leader %d with only the online replicas in sync", topic, reg, leader)
 			}
@@ -168,7 +168,7 @@ func TestFailedDirectoryTakesOnlyItsReplicasOffline(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.settle()
 		c.wantLayout(1, "a: t0 t3 | b: t1 | c: t2")
-		if reg := c.image.Topics["t1"].Partitions[0]; len(reg.ISR) != 2 {
+		if reg := c.image.Topic("t1").Partitions[0]; len(reg.ISR) != 2 {
 			t.Errorf("t1 = %+v, want two in-sync replicas", reg)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 func (c *cluster) dirs(id int32) []string {
@@ -229,14 +230,13 @@ func TestManyPartitionsReplicateAndAreDeleted(t *testing.T) {
 	testCluster(t, 3, func(c *cluster) {
 		const topics, each = 20, 10
 		c.change(func(img *metadata.Image) {
-			img.Topics, img.TopicsByID = map[string]*metadata.Topic{}, map[metadata.UUID]*metadata.Topic{}
 			for n := range topics {
 				topic := &metadata.Topic{ID: metadata.UUID{1, byte(n)}, Name: fmt.Sprint("t", n)}
 				for i := range int32(each) {
 					replicas := []int32{1 + i%3, 1 + (i+1)%3, 1 + (i+2)%3}
 					topic.Partitions = append(topic.Partitions, &metadata.Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0]})
 				}
-				img.Topics[topic.Name], img.TopicsByID[topic.ID] = topic, topic
+				metadatatest.SetTopic(img, topic)
 			}
 		})
 		c.settle()
@@ -259,7 +259,11 @@ func TestManyPartitionsReplicateAndAreDeleted(t *testing.T) {
 		if completed.Load() != topics*each {
 			t.Fatalf("%d appends completed, want %d", completed.Load(), topics*each)
 		}
-		c.change(func(img *metadata.Image) { img.Topics, img.TopicsByID = nil, nil })
+		c.change(func(img *metadata.Image) {
+			for topic := range c.image.AllTopics() {
+				metadatatest.RemoveTopic(img, topic.ID)
+			}
+		})
 		c.settle()
 		for id := range c.nodes {
 			if got := c.dirs(id); len(got) != 0 {

@@ -62,7 +62,7 @@ func TestMoveBetweenDirectoriesKeepsReplicaOnline(t *testing.T) {
 			}
 		}
 		c.writeTo(1, 0, -1, "after", 5).want(t, nil)
-		reg := c.image.Topics["t0"].Partitions[0]
+		reg := c.image.Topic("t0").Partitions[0]
 		if reg.Leader != 1 || reg.LeaderEpoch != 0 || len(reg.ISR) != 2 {
 			t.Errorf("partition = %+v, want leader 1 in epoch 0 with two in sync", reg)
 		}
@@ -140,7 +140,7 @@ func TestPartiallyDeletedFutureLogIsRecreated(t *testing.T) {
 		want := c.describeLog()
 		disk := c.nodes[1].disk
 		half := "b/" + commitlog.DirName(commitlog.DirFuture, "t0", 0)
-		if err := createLogDir(disk, half, c.image.Topics["t0"].ID); err != nil {
+		if err := createLogDir(disk, half, c.image.Topic("t0").ID); err != nil {
 			t.Fatal(err)
 		}
 		names, err := disk.List("a/t0-0")
@@ -187,7 +187,7 @@ func TestFutureLogRemovalIsAtomic(t *testing.T) {
 		n := c.nodes[1]
 		for nth, done := 1, false; !done; nth++ {
 			dir := "b/" + commitlog.DirName(commitlog.DirFuture, "t0", 0)
-			if err := createLogDir(n.disk, dir, c.image.Topics["t0"].ID); err != nil {
+			if err := createLogDir(n.disk, dir, c.image.Topic("t0").ID); err != nil {
 				t.Fatal(err)
 			}
 			before, _ := n.disk.List(dir)

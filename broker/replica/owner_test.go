@@ -14,6 +14,7 @@ import (
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 const ownerFile = "data/t-0/" + metadataFile
@@ -96,8 +97,7 @@ func TestSlightlyDamagedTopicIDIsRecognized(t *testing.T) {
 func unclaimed(c *cluster) map[string][]byte {
 	other := randomID
 	c.change(func(img *metadata.Image) {
-		img.TopicsByID = copyMap(img.TopicsByID)
-		img.TopicsByID[other] = &metadata.Topic{ID: other, Name: "other"}
+		metadatatest.SetTopic(img, &metadata.Topic{ID: other, Name: "other"})
 	})
 	return map[string][]byte{
 		"missing": nil, "empty": {}, "garbage": []byte(strings.Repeat("\x93", 44)), "another topic's": formatPartitionMetadata(other),

@@ -12,6 +12,7 @@ import (
 	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // opCounts counts a disk's operations by kind.
@@ -53,8 +54,7 @@ func (c *cluster) createPartitions(n int) {
 		for range n {
 			topic.Partitions = append(topic.Partitions, &metadata.Partition{Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LastKnownLeader: -1})
 		}
-		img.Topics, img.TopicsByID = copyMap(img.Topics), copyMap(img.TopicsByID)
-		img.Topics["t"], img.TopicsByID[topicID] = topic, topic
+		metadatatest.SetTopic(img, topic)
 	})
 	synctest.Wait()
 }

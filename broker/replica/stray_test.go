@@ -11,6 +11,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/problem"
 )
 
@@ -126,7 +127,7 @@ func TestUnknownLogsAreKeptAsStraysAndRestored(t *testing.T) {
 		c.produce(1, -1, "a", 5).want(t, nil)
 		c.nodes[1].stop()
 		lost := c.image
-		c.image = &metadata.Image{}
+		c.image = metadata.NewImage()
 		c.forget(1)
 		c.nodes[1].start()
 		c.settle()
@@ -390,7 +391,7 @@ func TestLongestTopicNameCanBeMovedAndDeleted(t *testing.T) {
 		n, long := c.nodes[1], strings.Repeat("x", 249)
 		c.change(func(img *metadata.Image) {
 			topic := &metadata.Topic{ID: randomID, Name: long, Partitions: []*metadata.Partition{{Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LastKnownLeader: -1}}}
-			img.Topics, img.TopicsByID = map[string]*metadata.Topic{long: topic}, map[metadata.UUID]*metadata.Topic{randomID: topic}
+			metadatatest.SetTopic(img, topic)
 		})
 		c.settle()
 		if err := n.manager.MoveReplica(long, 0, "b"); err != nil {

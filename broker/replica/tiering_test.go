@@ -15,6 +15,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/commitlog/cleaner"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/logreport"
 	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
@@ -43,11 +44,11 @@ func (c *cluster) commitTier(_ context.Context, change metadata.TierChange) erro
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next, ok := c.image.Tier(topicID, 0).Apply(change)
-	if !ok || change.LeaderEpoch != c.image.TopicsByID[topicID].Partitions[0].LeaderEpoch {
+	if !ok || change.LeaderEpoch != c.image.TopicByID(topicID).Partitions[0].LeaderEpoch {
 		return kerr.FencedLeaderEpoch
 	}
 	c.changeLocked(func(img *metadata.Image) {
-		img.Tiers = map[metadata.PartitionID]metadata.Tier{{TopicID: topicID}: next}
+		metadatatest.Apply(img, &metadata.TierRecord{TopicID: topicID, Tier: next})
 	})
 	return nil
 }

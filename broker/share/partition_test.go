@@ -10,6 +10,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/share/state"
 )
 
@@ -245,7 +246,7 @@ func TestChangedSettingsReachLoadedPartitions(t *testing.T) {
 		woken(ch)
 
 		current.LockDuration, current.InFlightMax = time.Second, 20
-		img := &metadata.Image{TopicsByID: map[metadata.UUID]*metadata.Topic{{}: {Partitions: []*metadata.Partition{{Leader: 1}}}}}
+		img := metadatatest.WithTopics(&metadata.Topic{Name: "t", Partitions: []*metadata.Partition{{Leader: 1}}})
 		m.Apply(img, &metadata.Delta{Configs: []metadata.ConfigResource{{Type: metadata.ResourceGroup, Name: "g"}}})
 		if _, ok, _ := p.Next(); !ok || !woken(ch) {
 			t.Error("a higher limit of records in flight did not unblock the waiting fetch")

@@ -81,10 +81,10 @@ func serve(task guest.Task, world env.Env) error {
 		return err
 	}
 	emit(guest.Line{Event: guest.EventServing})
-	b.Controller().Watch(metadataReporter(b, task.Decisions))
+	b.Controller().Subscribe(metadataReporter(b, task.Decisions))
 	if task.Store != "" {
-		objects.follow(b.Controller().Current)
-		b.Controller().Watch(objects.report)
+		objects.follow(b.Controller().Image)
+		b.Controller().Subscribe(objects.report)
 	}
 	go func() {
 		<-b.Ready()

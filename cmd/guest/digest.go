@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"hash/fnv"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -21,6 +22,9 @@ import (
 // digestInterval is the number of metadata versions between two reported digests.
 const digestInterval = 8
 
+// imageFields is the number of fields of metadata.Image that digestParts covers.
+const imageFields = 7
+
 // reportDigest reports a hash of all fields of the metadata image. The simulator uses it to check
 // that a node restored from a snapshot has the same metadata as a node that applied every record.
 // The hash does not use the snapshot encoding, because a field that is missing from that encoding
@@ -29,11 +33,36 @@ func reportDigest(img *metadata.Image) {
 	if img.Version%digestInterval != 0 {
 		return
 	}
-	all := *img.Plain()
-	all.TopicsByID = nil // It duplicates Topics.
 	h := fnv.New64a()
-	digest(h, reflect.ValueOf(all))
+	for _, part := range digestParts(img) {
+		digest(h, reflect.ValueOf(part))
+	}
 	emit(guest.Line{Event: guest.EventMetadata, Leader: -1, Entry: img.Version, Point: strconv.FormatUint(h.Sum64(), 16)})
+}
+
+// digestParts returns the content of an image. Simulations of upgrades compare these digests with
+// those of the previous release, so the order and the two constant parts must stay as they are.
+func digestParts(img *metadata.Image) []any {
+	if reflect.TypeFor[metadata.Image]().NumField() != imageFields {
+		panic("the fields of metadata.Image have changed: update digestParts")
+	}
+	topics := map[string]*metadata.Topic{}
+	for topic := range img.AllTopics() {
+		topics[topic.Name] = topic
+	}
+	credentials := map[metadata.ScramUser]*metadata.ScramCredential{}
+	for user := range img.ScramUsers() {
+		credentials[user] = img.Credential(user)
+	}
+	tombstones := map[metadata.UUID]*metadata.DeletedTopic{}
+	for topic := range img.DeletedTopics() {
+		tombstones[topic.ID] = topic
+	}
+	return []any{
+		img.Version, img.ClusterID, img.Brokers, topics, []int(nil), maps.Collect(img.AllConfigs()),
+		img.Features, maps.Collect(img.AllQuotas()), credentials, slices.Collect(img.AllACLs()),
+		img.Voters, img.NextProducerID, maps.Collect(img.AllTiers()), tombstones, (*int)(nil),
+	}
 }
 
 // digest adds a value to h. An empty slice or map hashes like a nil one.

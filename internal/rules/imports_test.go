@@ -76,6 +76,8 @@ var allowed = map[string][]string{
 	"broker/internal/vitals":            {"broker/controller", "broker/env", "broker/env/room", "broker/metadata", "broker/wire", "broker/base/pause", "broker/protocol/health"},
 
 	"broker/internal/history": {"broker/metadata", "broker/protocol/kept", "broker/base/pause", "broker/protocol/backuprpc", "broker/protocol/changes", "broker/protocol/problem"},
+
+	"broker/metadata/metadatatest": {"broker/metadata"},
 }
 
 // Every broker package may import the package for assertions, and the nodes' client IDs.

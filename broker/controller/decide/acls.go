@@ -27,7 +27,7 @@ func (p *Plan) CreateACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse 
 		if f == nil {
 			f = p.requireLevel(metadata.Level43, "ACLs")
 		}
-		if f == nil && !p.image().HasACL(rule) {
+		if f == nil && !p.Image().HasACL(rule) {
 			p.add(&metadata.ACLRecord{ACL: rule})
 		}
 		result := kmsg.NewCreateACLsResponseResult()
@@ -72,7 +72,7 @@ func (p *Plan) DeleteACLs(req *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse 
 	for i := range req.Filters {
 		result := kmsg.NewDeleteACLsResponseResult()
 		filter := acl.FilterOf(&req.Filters[i])
-		for _, rule := range filter.Select(p.image()) {
+		for _, rule := range filter.Select(p.Image()) {
 			matched = append(matched, rule)
 			one := kmsg.NewDeleteACLsResponseResultMatchingACL()
 			one.ResourceType, one.ResourcePatternType, one.ResourceName = rule.ResourceType, rule.PatternType, rule.ResourceName
@@ -82,7 +82,7 @@ func (p *Plan) DeleteACLs(req *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse 
 		resp.Results = append(resp.Results, result)
 	}
 	for _, rule := range matched {
-		if p.image().HasACL(rule) {
+		if p.Image().HasACL(rule) {
 			p.add(&metadata.ACLRecord{ACL: rule, Remove: true})
 		}
 	}

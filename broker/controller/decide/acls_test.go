@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,19 +35,19 @@ func TestCreateAndDeleteACLs(t *testing.T) {
 			}
 		}
 	})
-	if len(w.image.ACLs) != 2 {
-		t.Fatalf("ACLs = %+v (features %v), want 2", w.image.ACLs, w.image.Features)
+	if w.image.ACLCount() != 2 {
+		t.Fatalf("ACLs = %+v (features %v), want 2", slices.Collect(w.image.AllACLs()), w.image.Features)
 	}
 	all := kmsg.DeleteACLsRequestFilter{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}
 	ranged := all
-	ranged.Host = &w.image.ACLs[1].Host
+	ranged.Host = &slices.Collect(w.image.AllACLs())[1].Host
 	w.decide(t, func(p *Plan) {
 		resp := p.DeleteACLs(&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{ranged, all}})
 		if len(resp.Results[0].MatchingACLs) != 1 || len(resp.Results[1].MatchingACLs) != 2 {
 			t.Errorf("DeleteACLs = %+v, want 1 match for the first filter and 2 for the second", resp)
 		}
 	})
-	if len(w.image.ACLs) != 0 {
-		t.Errorf("ACLs after the deletion = %+v, want none", w.image.ACLs)
+	if w.image.ACLCount() != 0 {
+		t.Errorf("ACLs after the deletion = %+v, want none", slices.Collect(w.image.AllACLs()))
 	}
 }

@@ -18,13 +18,13 @@ import (
 // been deposed without knowing it yet.
 func (p *Plan) AlterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp := req.ResponseKind().(*kmsg.AlterPartitionResponse)
-	if code := checkEpoch(p.image().Brokers[req.BrokerID], req.BrokerEpoch); code != nil {
+	if code := checkEpoch(p.Image().Brokers[req.BrokerID], req.BrokerEpoch); code != nil {
 		resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 		return resp
 	}
 	for i := range req.Topics {
 		rt := &req.Topics[i]
-		topic := p.image().TopicByID(rt.TopicID)
+		topic := p.Image().TopicByID(rt.TopicID)
 		result := kmsg.NewAlterPartitionResponseTopic()
 		result.Topic, result.TopidID = rt.Topic, rt.TopicID
 		for j := range rt.Partitions {
@@ -43,7 +43,7 @@ func (p *Plan) alterOne(leader int32, topic *metadata.Topic, want *kmsg.AlterPar
 		return result
 	}
 	// Look the topic up again: an earlier partition of this request may have changed it.
-	topic = p.image().TopicByID(topic.ID)
+	topic = p.Image().TopicByID(topic.ID)
 	partition := topic.Partition(want.Partition)
 	if partition == nil {
 		result.ErrorCode = kerr.UnknownTopicOrPartition.Code
@@ -80,14 +80,14 @@ func (p *Plan) wantedISR(want *kmsg.AlterPartitionRequestTopicPartition) (isr []
 	eligible = true
 	for _, member := range want.NewEpochISR {
 		isr = append(isr, member.BrokerID)
-		broker := p.image().Brokers[member.BrokerID]
-		if !p.image().Active(member.BrokerID) || member.BrokerEpoch != -1 && member.BrokerEpoch != broker.Epoch {
+		broker := p.Image().Brokers[member.BrokerID]
+		if !p.Image().Active(member.BrokerID) || member.BrokerEpoch != -1 && member.BrokerEpoch != broker.Epoch {
 			eligible = false
 		}
 	}
 	for _, node := range want.NewISR {
 		isr = append(isr, node)
-		eligible = eligible && p.image().Active(node)
+		eligible = eligible && p.Image().Active(node)
 	}
 	return isr, eligible
 }

@@ -25,7 +25,7 @@ func (p *Plan) IsCalm() bool {
 	if !p.AllUp() {
 		return false
 	}
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for _, partition := range topic.Partitions {
 			if partition.Leader == metadata.NoLeader || len(partition.ISR) < len(partition.Replicas) || partition.Reassigning() {
 				return false
@@ -37,8 +37,8 @@ func (p *Plan) IsCalm() bool {
 
 // AllUp reports whether every registered broker is unfenced and not shutting down.
 func (p *Plan) AllUp() bool {
-	for id, broker := range p.image().Brokers {
-		if broker.Serves() && !p.image().Active(id) {
+	for id, broker := range p.Image().Brokers {
+		if broker.Serves() && !p.Image().Active(id) {
 			return false
 		}
 	}
@@ -78,14 +78,14 @@ func PlanMoves(image *metadata.Image, disks map[int32]balance.Disks, tolerance f
 // pins.go).
 func (p *Plan) StartMoves(moves []balance.Move) {
 	defer p.expect(movesStarted(moves))()
-	moving, pinned := map[string][]string{}, pinnedNodes(p.image())
+	moving, pinned := map[string][]string{}, pinnedNodes(p.Image())
 	for _, move := range moves {
-		topic := p.image().Topic(move.Topic)
+		topic := p.Image().Topic(move.Topic)
 		partition := topic.Partition(move.Index)
 		if partition == nil || !slices.Equal(partition.Replicas, move.From) {
 			continue
 		}
-		if isTopicPinned(p.image(), move.Topic) || slices.ContainsFunc(move.Added(), func(id int32) bool { return slices.Contains(pinned, id) }) {
+		if isTopicPinned(p.Image(), move.Topic) || slices.ContainsFunc(move.Added(), func(id int32) bool { return slices.Contains(pinned, id) }) {
 			continue
 		}
 		for _, id := range move.Added() {
@@ -95,7 +95,7 @@ func (p *Plan) StartMoves(moves []balance.Move) {
 		retarget(c, move.To)
 		p.commit(topic, move.Index, c)
 	}
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		if pairs := moving[topic.Name]; pairs != nil {
 			p.setMovingReplicas(topic.Name, pairs)
 		}
@@ -106,7 +106,7 @@ func (p *Plan) StartMoves(moves []balance.Move) {
 // how many moves are still in progress. If cancels is set, it also cancels the moves in progress,
 // and returns 0.
 func (p *Plan) SettleMoves(name string, cancels bool) (moving int) {
-	topic := p.image().Topic(name)
+	topic := p.Image().Topic(name)
 	if topic == nil {
 		return 0
 	}
@@ -115,7 +115,7 @@ func (p *Plan) SettleMoves(name string, cancels bool) (moving int) {
 	listed := p.movingReplicas(name)
 	for _, pair := range listed {
 		index, node := parsePair(pair)
-		partition := p.image().Topic(name).Partition(index)
+		partition := p.Image().Topic(name).Partition(index)
 		if partition == nil || !slices.Contains(partition.Adding, node) {
 			continue // finished, or replaced by another reassignment
 		}
@@ -136,7 +136,7 @@ func (p *Plan) SettleMoves(name string, cancels bool) (moving int) {
 
 // movingReplicas returns the entries of a topic's config.MovingReplicas, each as partition:node.
 func (p *Plan) movingReplicas(topic string) []string {
-	return splitList(p.image().TopicConfig(topic)[config.MovingReplicas])
+	return splitList(p.Image().TopicConfig(topic)[config.MovingReplicas])
 }
 
 func (p *Plan) setMovingReplicas(topic string, pairs []string) {

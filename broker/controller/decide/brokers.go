@@ -58,7 +58,7 @@ const (
 func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerRegistrationResponse {
 	resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
 	resp.BrokerEpoch = -1
-	image := p.image()
+	image := p.Image()
 	broker, code := readRegistration(req)
 	if code == nil {
 		code = p.readFeatures(req, broker)
@@ -122,7 +122,7 @@ func survivingLogs(req *kmsg.BrokerRegistrationRequest) logNames {
 // forgot it when its disk was replaced, and would otherwise never get a leader again. Like any
 // replica that may have lost records, it leads only after the logs have been compared.
 func (p *Plan) reinstate(id int32) {
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			hasCandidate := len(partition.ISR)+len(partition.ELR) > 0 || partition.LastKnownLeader != metadata.NoLeader
 			if !hasCandidate && slices.Contains(partition.Replicas, id) {
@@ -157,7 +157,7 @@ func readRegistration(req *kmsg.BrokerRegistrationRequest) (*metadata.Broker, *k
 }
 
 func (p *Plan) checkRegistration(req *kmsg.BrokerRegistrationRequest, broker *metadata.Broker) *kerr.Error {
-	image := p.image()
+	image := p.Image()
 	if req.ClusterID != "" && req.ClusterID != image.ClusterID {
 		return kerr.InconsistentClusterID
 	}
@@ -228,7 +228,7 @@ func intact(req *kmsg.BrokerRegistrationRequest, old, broker *metadata.Broker) b
 // round trip to learn of the new leaders.
 func (p *Plan) Heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse {
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
-	broker := p.image().Brokers[req.BrokerID]
+	broker := p.Image().Brokers[req.BrokerID]
 	if code := checkEpoch(broker, req.BrokerEpoch); code != nil {
 		resp.ErrorCode = code.Code
 		return resp
@@ -251,7 +251,7 @@ func (p *Plan) Heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeat
 		p.electLeaderless()
 		p.growTopics()
 	}
-	resp.IsFenced = p.image().Brokers[req.BrokerID].Fenced
+	resp.IsFenced = p.Image().Brokers[req.BrokerID].Fenced
 	return resp
 }
 
@@ -268,7 +268,7 @@ func checkEpoch(broker *metadata.Broker, epoch int64) *kerr.Error {
 // Fence fences a node and removes it from all leaderships and ISRs. Its logs are presumed intact,
 // so it stays in ELRs.
 func (p *Plan) Fence(id int32) {
-	broker := p.image().Brokers[id]
+	broker := p.Image().Brokers[id]
 	if broker == nil || broker.Fenced {
 		return
 	}
@@ -279,7 +279,7 @@ func (p *Plan) Fence(id int32) {
 // UnregisterBroker permanently removes a node.
 func (p *Plan) UnregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
 	resp := req.ResponseKind().(*kmsg.UnregisterBrokerResponse)
-	broker := p.image().Brokers[req.BrokerID]
+	broker := p.Image().Brokers[req.BrokerID]
 	if broker == nil {
 		resp.ErrorCode, resp.ErrorMessage = failf(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", req.BrokerID).wire()
 		return resp
@@ -296,7 +296,7 @@ func (p *Plan) UnregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.Unregis
 // reuse its ID.
 func (p *Plan) uncordon(id int32) {
 	resource := metadata.ConfigResource{Type: metadata.ResourceBroker, Name: strconv.Itoa(int(id))}
-	if _, set := p.image().Config(resource)[config.CordonedDirs]; set {
+	if _, set := p.Image().Config(resource)[config.CordonedDirs]; set {
 		p.add(&metadata.ConfigRecord{Resource: resource, Key: config.CordonedDirs, Remove: true})
 	}
 }
@@ -331,7 +331,7 @@ type departure struct {
 func (p *Plan) leave(id int32, how departure) {
 	defer p.expect(departed(id))()
 	p.leaveKept(id, how)
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if !slices.Contains(partition.Replicas, id) {
 				continue
@@ -349,7 +349,7 @@ func (p *Plan) leave(id int32, how departure) {
 			left := p.leftISR[key]
 			if slices.Contains(partition.ISR, id) {
 				c.leftInBatch, left = left, append(left, id)
-				leader := p.image().Brokers[partition.Leader]
+				leader := p.Image().Brokers[partition.Leader]
 				c.endsEpoch = leader != nil && leader.Is(metadata.RedirectsReads)
 			}
 			if skipped := p.commitOrSkip(topic, int32(index), c); !skipped {
@@ -364,7 +364,7 @@ func (p *Plan) leave(id int32, how departure) {
 // electLeaderless tries to elect a leader for every partition without one. It is called after a
 // node has returned.
 func (p *Plan) electLeaderless() {
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if partition.Leader == metadata.NoLeader {
 				p.commitOrSkip(topic, int32(index), p.change(topic, partition))

@@ -23,7 +23,7 @@ func TestNodesThatLeaveInOneBatchAreAllEligible(t *testing.T) {
 			p.Fence(2)
 			p.Fence(1)
 		})
-		if got := w.image.Topics["t"].Partition(0).ELR; !slices.Equal(got, c.want) {
+		if got := w.image.Topic("t").Partition(0).ELR; !slices.Equal(got, c.want) {
 			t.Errorf("%s: got the ELR %v, want %v", name, got, c.want)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // claimAppend lets one command at a time append a displaced topic. The command renews its claim before
 // each write. A claim can't go back behind the recorded progress, which would repeat records.
 func (p *Plan) claimAppend(t kept.Topic, claim changes.Claim, validateOnly bool) *failure {
-	last, holder := cmp.Or(t.Claim(), new(changes.Claim)), p.image().Topic(t.DisplacedFrom())
+	last, holder := cmp.Or(t.Claim(), new(changes.Claim)), p.Image().Topic(t.DisplacedFrom())
 	expiry := time.UnixMilli(last.RenewedMs).Add(changes.ClaimDuration)
 	foreign := last.Owner != claim.Owner
 	behind := false

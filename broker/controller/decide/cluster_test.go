@@ -149,8 +149,8 @@ func (w *world) alter(id int32, topic string, isr ...int32) *kmsg.AlterPartition
 	req.SetVersion(req.MaxVersion())
 	req.BrokerID, req.BrokerEpoch = id, w.image.Brokers[id].Epoch
 	rt, rp := kmsg.NewAlterPartitionRequestTopic(), kmsg.NewAlterPartitionRequestTopicPartition()
-	p := w.image.Topics[topic].Partition(0)
-	rt.TopicID, rp.LeaderEpoch, rp.PartitionEpoch = w.image.Topics[topic].ID, p.LeaderEpoch, p.PartitionEpoch
+	p := w.image.Topic(topic).Partition(0)
+	rt.TopicID, rp.LeaderEpoch, rp.PartitionEpoch = w.image.Topic(topic).ID, p.LeaderEpoch, p.PartitionEpoch
 	for _, node := range isr {
 		member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
 		member.BrokerID, member.BrokerEpoch = node, -1
@@ -178,7 +178,7 @@ func (w *world) assignment(id int32, topic, what string) *kmsg.AssignReplicasToD
 		w.full[id] = true
 	}
 	rt := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
-	rt.TopicID = w.image.Topics[topic].ID
+	rt.TopicID = w.image.Topic(topic).ID
 	rt.Partitions = append(rt.Partitions, kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition())
 	directory.Topics = append(directory.Topics, rt)
 	req.Directories = append(req.Directories, directory)
@@ -245,19 +245,19 @@ func describeDelta(image *metadata.Image, d *metadata.Delta) string {
 			fmt.Fprintf(&b, "topic %s: deleted\n", td.Name)
 		}
 		for _, i := range td.Partitions {
-			p := image.TopicsByID[td.ID].Partition(i)
+			p := image.TopicByID(td.ID).Partition(i)
 			fmt.Fprintf(&b, "%s-%d: %s\n", td.Name, i, describe(p))
 		}
 	}
 	for _, r := range d.Configs {
 		// Transcripts place all replicas manually, so omit the resulting pins.
-		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(image.Configs[r])), func(key string) bool { return slices.Contains(config.Notes, key) })
+		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(image.Config(r))), func(key string) bool { return slices.Contains(config.Notes, key) })
 		if len(keys) == 0 || r.Type != metadata.ResourceTopic && r.Type != metadata.ResourceBroker {
 			continue
 		}
 		fmt.Fprintf(&b, "configs of %d/%q: ", r.Type, r.Name)
 		for _, key := range keys {
-			fmt.Fprintf(&b, "%s=%s ", key, image.Configs[r][key])
+			fmt.Fprintf(&b, "%s=%s ", key, image.Config(r)[key])
 		}
 		b.WriteString("\n")
 	}

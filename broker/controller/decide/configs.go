@@ -56,7 +56,7 @@ func (p *Plan) AlterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsRes
 		result.ResourceType, result.ResourceName = rr.ResourceType, rr.ResourceName
 		f := p.checkResource(resource, seen[resource], i)
 		next := map[string]string{}
-		for key, value := range p.image().Config(resource) {
+		for key, value := range p.Image().Config(resource) {
 			if survivesOmission(key, value) {
 				next[key] = value
 			}
@@ -107,7 +107,7 @@ var tooManyResources = failf(kerr.PolicyViolation, "A request can name at most %
 
 // checkResource validates the resource at an index of a request that names it the given number of times.
 func (p *Plan) checkResource(resource metadata.ConfigResource, times, index int) *failure {
-	if index >= resourcesPerRequestMax && (resource.Type != metadata.ResourceTopic || p.image().Topic(resource.Name) == nil) {
+	if index >= resourcesPerRequestMax && (resource.Type != metadata.ResourceTopic || p.Image().Topic(resource.Name) == nil) {
 		return tooManyResources
 	}
 	if times > 1 {
@@ -118,7 +118,7 @@ func (p *Plan) checkResource(resource metadata.ConfigResource, times, index int)
 		if resource.Name == "" {
 			return failf(kerr.InvalidRequest, "A topic resource needs a name. Set defaults for topics on the brokers.")
 		}
-		if p.image().Topic(resource.Name) == nil {
+		if p.Image().Topic(resource.Name) == nil {
 			return checkTopicName(resource.Name)
 		}
 	case metadata.ResourceBroker:
@@ -129,7 +129,7 @@ func (p *Plan) checkResource(resource metadata.ConfigResource, times, index int)
 		if err != nil || strconv.Itoa(int(id)) != resource.Name {
 			return failf(kerr.InvalidRequest, "Invalid broker name %s", resource.Name)
 		}
-		if p.image().Brokers[int32(id)] == nil {
+		if p.Image().Brokers[int32(id)] == nil {
 			return failf(kerr.BrokerIDNotRegistered, "No broker with id %d found.", id)
 		}
 	case metadata.ResourceGroup, metadata.ResourceClientMetrics:
@@ -144,7 +144,7 @@ func (p *Plan) checkResource(resource metadata.ConfigResource, times, index int)
 // checks, so that invalid configs are reported first.
 func (p *Plan) checkExists(resource metadata.ConfigResource) *failure {
 	switch {
-	case resource.Type == metadata.ResourceTopic && p.image().Topic(resource.Name) == nil:
+	case resource.Type == metadata.ResourceTopic && p.Image().Topic(resource.Name) == nil:
 		return failf(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", resource.Name)
 	case isDefaultGroup(resource):
 		return failf(kerr.InvalidRequest, "%s", defaultGroupMessage)
@@ -211,8 +211,8 @@ func (p *Plan) checkCombination(resource metadata.ConfigResource, next map[strin
 	switch resource.Type {
 	case metadata.ResourceGroup:
 		err = layers.CheckGroup(next)
-		topic, level := next[config.DeadLetterTopic], p.image().FeatureLevel(metadata.ShareVersion)
-		if level < metadata.DeadLetterLevel && topic != "" && topic != p.image().Config(resource)[config.DeadLetterTopic] {
+		topic, level := next[config.DeadLetterTopic], p.Image().FeatureLevel(metadata.ShareVersion)
+		if level < metadata.DeadLetterLevel && topic != "" && topic != p.Image().Config(resource)[config.DeadLetterTopic] {
 			return failf(kerr.InvalidConfig, "Dead-letter queues need share.version %d, and the cluster has %d: %s", metadata.DeadLetterLevel, level, finalizeAdvice)
 		}
 	case metadata.ResourceTopic:
@@ -236,7 +236,7 @@ func (p *Plan) checkCombination(resource metadata.ConfigResource, next map[strin
 		if resource.Name == "" {
 			layers.Cluster = next
 		} else {
-			before.Broker, layers.Broker = p.image().Config(resource), next
+			before.Broker, layers.Broker = p.Image().Config(resource), next
 		}
 		if err = layers.CheckBroker(); err == nil {
 			err = layers.CheckChange(before)
@@ -253,7 +253,7 @@ func (p *Plan) checkCombination(resource metadata.ConfigResource, next map[strin
 
 // incremented returns a resource's configs with the changes applied.
 func (p *Plan) incremented(resource metadata.ConfigResource, changes []kmsg.IncrementalAlterConfigsRequestResourceConfig) (map[string]string, *failure) {
-	next := maps.Clone(p.image().Config(resource))
+	next := maps.Clone(p.Image().Config(resource))
 	if next == nil {
 		next = map[string]string{}
 	}
@@ -326,7 +326,7 @@ func splitList(text string) []string {
 
 // setConfigs adds the records that change a resource's configs to next.
 func (p *Plan) setConfigs(resource metadata.ConfigResource, next map[string]string) {
-	old := maps.Clone(p.image().Config(resource))
+	old := maps.Clone(p.Image().Config(resource))
 	wasTiered := resource.Type == metadata.ResourceTopic && p.topicConfig(resource.Name).Tiered
 	changed := false
 	for _, key := range slices.Sorted(maps.Keys(next)) {
@@ -342,7 +342,7 @@ func (p *Plan) setConfigs(resource metadata.ConfigResource, next map[string]stri
 		}
 	}
 	if wasTiered && !p.topicConfig(resource.Name).Tiered {
-		p.deactivateTiers(p.image().Topic(resource.Name))
+		p.deactivateTiers(p.Image().Topic(resource.Name))
 	}
 	if changed {
 		p.reevaluatePartitions(resource)
@@ -361,9 +361,9 @@ func (p *Plan) reevaluatePartitions(resource metadata.ConfigResource) {
 	if resource.Type == metadata.ResourceGroup || resource.Type == metadata.ResourceClientMetrics {
 		return
 	}
-	topics := p.image().AllTopics()
+	topics := p.Image().AllTopics()
 	if resource.Type == metadata.ResourceTopic {
-		topics = slices.Values([]*metadata.Topic{p.image().Topic(resource.Name)})
+		topics = slices.Values([]*metadata.Topic{p.Image().Topic(resource.Name)})
 	} else if resource.Name != "" {
 		return // a single broker's configs don't affect topics
 	}

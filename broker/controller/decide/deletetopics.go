@@ -39,7 +39,7 @@ func (p *Plan) DeleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRes
 		if duplicate {
 			f = failf(kerr.InvalidRequest, "The topic is named more than once in the request.")
 		}
-		if f == nil && config.IsProtected(p.image().TopicConfig(topic.Name)) {
+		if f == nil && config.IsProtected(p.Image().TopicConfig(topic.Name)) {
 			f = protectedAgainst(topic.Name, "deletion")
 		}
 		if f == nil {
@@ -50,7 +50,7 @@ func (p *Plan) DeleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRes
 		resp.Topics = append(resp.Topics, result)
 	}
 	for _, id := range found {
-		p.removeTopic(p.image().TopicByID(id), false)
+		p.removeTopic(p.Image().TopicByID(id), false)
 	}
 	return resp
 }
@@ -63,12 +63,12 @@ func (p *Plan) findToDelete(want kmsg.DeleteTopicsRequestTopic) (*metadata.Topic
 	case want.Topic != nil && !noID:
 		return nil, failf(kerr.InvalidRequest, "You may not specify both topic name and topic id.")
 	case want.Topic != nil:
-		if topic := p.image().Topic(*want.Topic); topic != nil {
+		if topic := p.Image().Topic(*want.Topic); topic != nil {
 			return topic, nil
 		}
 		return nil, failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}
-	if topic := p.image().TopicByID(want.TopicID); topic != nil {
+	if topic := p.Image().TopicByID(want.TopicID); topic != nil {
 		return topic, nil
 	}
 	return nil, failf(kerr.UnknownTopicID, "This server does not host this topic ID.")

@@ -26,7 +26,7 @@ func (p *Plan) Demote(d Diagnosis) health.Verdicts {
 		if v.Leads, v.Uncopied = false, 0; !v.Demoted {
 			continue
 		}
-		for topic := range p.image().AllTopics() {
+		for topic := range p.Image().AllTopics() {
 			for index, partition := range topic.Partitions {
 				if !slices.Contains(partition.ISR, v.Node) {
 					continue
@@ -58,7 +58,7 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, i
 	settings := p.topicConfig(topic.Name)
 	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
 	heirs := healthy
-	if leads && p.image().Brokers[v.Node].Is(metadata.AcksAlone) {
+	if leads && p.Image().Brokers[v.Node].Is(metadata.AcksAlone) {
 		heirs, isNew = d.heirs(v.Node, tailKey{topic.Name, index}, healthy), slices.Contains(d.newHandovers, v.Node)
 	}
 	// A leader that no follower reaches may already have evicted them all. They are still eligible.
@@ -88,11 +88,11 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, i
 	}
 	switch {
 	case evicted:
-		c.targetISR, c.acceptable = nil, func(node int32) bool { return node != v.Node && p.image().Active(node) }
+		c.targetISR, c.acceptable = nil, func(node int32) bool { return node != v.Node && p.Image().Active(node) }
 	case leads && len(successors) == 0:
 		return nil
 	case replaceable:
-		leader := p.image().Brokers[partition.Leader]
+		leader := p.Image().Brokers[partition.Leader]
 		c.targetISR, c.endsEpoch = without(partition.ISR, []int32{v.Node}), leader != nil && leader.Is(metadata.RedirectsReads)
 	}
 	return c
@@ -116,9 +116,9 @@ func (p *Plan) Avoid(demoted []int32) {
 	if logs == nil {
 		return
 	}
-	preferred := func(node int32) bool { return p.image().Active(node) && !slices.Contains(demoted, node) }
+	preferred := func(node int32) bool { return p.Image().Active(node) && !slices.Contains(demoted, node) }
 	p.settings.Logs = func(node int32, id metadata.UUID, index int32) *ReplicaLog {
-		log, topic := logs(node, id, index), p.image().TopicByID(id)
+		log, topic := logs(node, id, index), p.Image().TopicByID(id)
 		if log != nil && slices.Contains(demoted, node) && log.Age < min(reportHeadStart, p.settings.RecoveryTimeout) &&
 			p.hasEligible(topic, topic.Partition(index), preferred) {
 			return nil
@@ -128,6 +128,6 @@ func (p *Plan) Avoid(demoted []int32) {
 }
 
 func (p *Plan) isLeader(node int32, id metadata.UUID, index int32) bool {
-	partition := p.image().TopicByID(id).Partition(index)
+	partition := p.Image().TopicByID(id).Partition(index)
 	return partition != nil && partition.Leader == node
 }

@@ -42,7 +42,7 @@ var VerifiedDirectory = metadata.UUID{15: 4}
 //   - Any other ID: the replica is healthy again, and may be elected if there is no leader.
 func (p *Plan) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) *kmsg.AssignReplicasToDirsResponse {
 	resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
-	if code := checkEpoch(p.image().Brokers[req.BrokerID], req.BrokerEpoch); code != nil {
+	if code := checkEpoch(p.Image().Brokers[req.BrokerID], req.BrokerEpoch); code != nil {
 		resp.ErrorCode = kerr.StaleBrokerEpoch.Code
 		return resp
 	}
@@ -68,10 +68,10 @@ func (p *Plan) AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) *kmsg
 }
 
 func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory metadata.UUID) *kerr.Error {
-	topic := p.image().TopicByID(topicID)
+	topic := p.Image().TopicByID(topicID)
 	if topic == nil {
 		if directory == LostDirectory {
-			p.disqualify(kept.Find(p.image(), topicID), index, id)
+			p.disqualify(kept.Find(p.Image(), topicID), index, id)
 		}
 		return kerr.UnknownTopicID
 	}
@@ -88,7 +88,7 @@ func (p *Plan) assignOne(id int32, topicID metadata.UUID, index int32, directory
 	case directory == LostDirectory:
 		c.targetISR = others
 		c.lostData, c.endsEpoch = []int32{id}, true
-		c.acceptable = func(node int32) bool { return node != id && p.image().Active(node) }
+		c.acceptable = func(node int32) bool { return node != id && p.Image().Active(node) }
 	case directory == FullDirectory:
 		if partition.Leader != id && len(others) >= min(c.minISR, len(partition.Replicas)) {
 			// Treat the change as if the leader had shrunk the ISR itself, so that it stays the

@@ -22,7 +22,7 @@ func (p *Plan) ElectLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersRes
 	if req.ElectionType != electionPreferred && req.ElectionType != electionUnclean {
 		resp.ErrorCode = kerr.InvalidRequest.Code
 	} else if req.Topics == nil {
-		for topic := range p.image().AllTopics() {
+		for topic := range p.Image().AllTopics() {
 			p.electTopic(resp, req.ElectionType, topic.Name, indexesOf(topic), true)
 		}
 		return resp
@@ -55,7 +55,7 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 	if electionType != electionPreferred && electionType != electionUnclean {
 		return failf(kerr.InvalidRequest, "Unknown election type %d", electionType)
 	}
-	topic := p.image().Topic(name)
+	topic := p.Image().Topic(name)
 	partition := topic.Partition(index)
 	if partition == nil {
 		return failf(kerr.UnknownTopicOrPartition, "No such topic or partition: %s-%d", name, index)
@@ -78,7 +78,7 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 	if electionType == electionPreferred {
 		return failf(kerr.PreferredLeaderNotAvailable, "Preferred leader %d of %s-%d can't lead now", partition.Replicas[0], name, index)
 	}
-	if slices.ContainsFunc(partition.Replicas, p.image().Active) {
+	if slices.ContainsFunc(partition.Replicas, p.Image().Active) {
 		return failf(kerr.EligibleLeadersNotAvailable, "A replica of %s-%d is offline or has not reported its log yet; try again in a few seconds", name, index)
 	}
 	return failf(kerr.EligibleLeadersNotAvailable, "No replica of %s-%d is alive", name, index)
@@ -89,10 +89,10 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 func (p *Plan) Rebalance() int {
 	defer p.expect(effect.rebalanced)()
 	moved := 0
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			preferred := partition.Replicas[0]
-			if partition.Leader == preferred || !slices.Contains(partition.ISR, preferred) || !p.image().Active(preferred) || p.full(topic, partition)(preferred) {
+			if partition.Leader == preferred || !slices.Contains(partition.ISR, preferred) || !p.Image().Active(preferred) || p.full(topic, partition)(preferred) {
 				continue
 			}
 			c := p.change(topic, partition)

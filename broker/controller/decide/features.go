@@ -22,8 +22,8 @@ const (
 // errors match Kafka's FeatureControlManager.
 func (p *Plan) UpdateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
 	resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
-	next := maps.Clone(p.image().Features)
-	next[metadata.MetadataVersion] = p.image().Level()
+	next := maps.Clone(p.Image().Features)
+	next[metadata.MetadataVersion] = p.Image().Level()
 	for i := range req.FeatureUpdates {
 		update := &req.FeatureUpdates[i]
 		if reason := p.checkFeature(update, next[update.Feature]); reason != "" {
@@ -46,7 +46,7 @@ func (p *Plan) UpdateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeatu
 	}
 	changed := false
 	for _, name := range slices.Sorted(maps.Keys(next)) {
-		if next[name] != p.image().FeatureLevel(name) {
+		if next[name] != p.Image().FeatureLevel(name) {
 			p.add(&metadata.FeatureRecord{Name: name, Level: next[name]})
 			changed = true
 		}
@@ -77,7 +77,7 @@ func (p *Plan) checkFeature(update *kmsg.UpdateFeaturesRequestFeatureUpdate, fro
 		return reason
 	}
 	switch {
-	case to < from && update.Feature == metadata.KRaftVersion && p.image().Voters != nil:
+	case to < from && update.Feature == metadata.KRaftVersion && p.Image().Voters != nil:
 		return "The voters of the metadata quorum were changed by request."
 	case to < from && upgradeType == upgrade:
 		return "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
@@ -96,8 +96,8 @@ func (p *Plan) unsupportedReason(feature string, level int16) string {
 	if !self.Supports(feature, level) {
 		return fmt.Sprintf("The active controller does not support version %d.", level)
 	}
-	for _, id := range slices.Sorted(maps.Keys(p.image().Brokers)) {
-		if !p.image().Brokers[id].Supports(feature, level) {
+	for _, id := range slices.Sorted(maps.Keys(p.Image().Brokers)) {
+		if !p.Image().Brokers[id].Supports(feature, level) {
 			return fmt.Sprintf("Broker %d does not support version %d.", id, level)
 		}
 	}
@@ -110,7 +110,7 @@ const finalizeAdvice = "when all nodes run the new release, finalize the upgrade
 // MetadataVersion. The parameter what names the functionality that needs the level, in the plural,
 // such as "ACLs". It starts the error message.
 func (p *Plan) requireLevel(level int16, what string) *failure {
-	if has := p.image().Level(); has < level {
+	if has := p.Image().Level(); has < level {
 		return failf(kerr.UnsupportedVersion, "%s need metadata.version %s, and the cluster has %s: %s", what, metadata.LevelName(level), metadata.LevelName(has), finalizeAdvice)
 	}
 	// A node that registered before the level was raised may not support it.
@@ -129,12 +129,12 @@ func (p *Plan) readFeatures(req *kmsg.BrokerRegistrationRequest, broker *metadat
 	for _, f := range req.Features {
 		broker.Features = append(broker.Features, metadata.FeatureRange{Name: f.Name, Min: f.MinSupportedVersion, Max: f.MaxSupportedVersion})
 	}
-	for name, level := range p.image().Features {
+	for name, level := range p.Image().Features {
 		if !broker.Supports(name, level) {
 			return kerr.UnsupportedVersion
 		}
 	}
-	if !broker.Supports(metadata.MetadataVersion, p.image().Level()) {
+	if !broker.Supports(metadata.MetadataVersion, p.Image().Level()) {
 		return kerr.UnsupportedVersion
 	}
 	return nil

@@ -37,7 +37,7 @@ func TestFeatureLevelsRequireSupportFromAllNodes(t *testing.T) {
 		p.IncrementalAlterConfigs(setConfig(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}, "min.insync.replicas", "2"))
 	})
 	w.decide(t, func(p *Plan) { p.Fence(2) })
-	partition := func() *metadata.Partition { return w.image.Topics["t"].Partition(0) }
+	partition := func() *metadata.Partition { return w.image.Topic("t").Partition(0) }
 	if len(partition().ELR) != 1 {
 		t.Fatalf("partition = %s, want one ELR member", describe(partition()))
 	}

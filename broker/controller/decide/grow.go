@@ -11,7 +11,7 @@ import (
 // growTopics adds replicas to the topics that were created with fewer than their
 // config.ReplicationGoal. It is called when a node is unfenced.
 func (p *Plan) growTopics() {
-	for resource, set := range p.image().ConfigsOfType(metadata.ResourceTopic) {
+	for resource, set := range p.Image().ConfigsOfType(metadata.ResourceTopic) {
 		if set[config.ReplicationGoal] != "" {
 			p.growTopic(resource)
 		}
@@ -22,13 +22,13 @@ func (p *Plan) growTopics() {
 // available nodes. It deletes the goal once all partitions have reached it. New replicas prefer
 // unused racks, and the preferred leaders are spread over the replicas.
 func (p *Plan) growTopic(resource metadata.ConfigResource) {
-	goal, err := strconv.Atoi(p.image().Config(resource)[config.ReplicationGoal])
+	goal, err := strconv.Atoi(p.Image().Config(resource)[config.ReplicationGoal])
 	if err != nil || resource.Type != metadata.ResourceTopic {
 		return
 	}
 	defer p.expect(grown(resource.Name, goal))()
-	nodes := byRack(p.image(), true)
-	topic := p.image().Topic(resource.Name)
+	nodes := byRack(p.Image(), true)
+	topic := p.Image().Topic(resource.Name)
 	reached := true
 	for index, partition := range topic.Partitions {
 		replicas := without(partition.Replicas, partition.Removing)
@@ -38,7 +38,7 @@ func (p *Plan) growTopic(resource metadata.ConfigResource) {
 		}
 		racks := map[string]bool{}
 		for _, id := range replicas {
-			if broker := p.image().Brokers[id]; broker != nil {
+			if broker := p.Image().Brokers[id]; broker != nil {
 				racks[broker.Rack] = true
 			}
 		}
@@ -63,7 +63,7 @@ func (p *Plan) growTopic(resource metadata.ConfigResource) {
 // the topic.
 func (p *Plan) dropGoal(topic string) {
 	resource := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}
-	if _, set := p.image().Config(resource)[config.ReplicationGoal]; set {
+	if _, set := p.Image().Config(resource)[config.ReplicationGoal]; set {
 		p.add(&metadata.ConfigRecord{Resource: resource, Key: config.ReplicationGoal, Remove: true})
 	}
 }

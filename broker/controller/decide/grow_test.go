@@ -26,14 +26,14 @@ func TestTopicsGrowToReplicationGoal(t *testing.T) {
 	}
 	replicas := func(topic string) (least int, preferred map[int32]int) {
 		least, preferred = 9, map[int32]int{}
-		for _, p := range w.image.Topics[topic].Partitions {
+		for _, p := range w.image.Topic(topic).Partitions {
 			least = min(least, len(p.Replicas))
 			preferred[p.Replicas[0]]++
 		}
 		return least, preferred
 	}
 	goal := func(topic string) string {
-		return w.image.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}][config.ReplicationGoal]
+		return w.image.TopicConfig(topic)[config.ReplicationGoal]
 	}
 	w.up(t, 2)
 	if n, _ := replicas("grows"); n != 2 || goal("grows") != "3" {
@@ -45,7 +45,7 @@ func TestTopicsGrowToReplicationGoal(t *testing.T) {
 	if n != 3 || goal("grows") != "" || len(preferred) < 3 {
 		t.Errorf("with four nodes: %d replicas, goal %q, preferred leaders %v; want 3, no goal and at least 3 leaders", n, goal("grows"), preferred)
 	}
-	for index, p := range w.image.Topics["grows"].Partitions {
+	for index, p := range w.image.Topic("grows").Partitions {
 		if !slices.Contains(p.Replicas, 1) || p.Leader != 1 || len(p.Removing) > 0 {
 			t.Errorf("partition %d = %s, want node 1 to stay replica and leader", index, describe(p))
 		}
@@ -75,7 +75,7 @@ func TestTopicGrowsWhenCreatedAfterNodesJoined(t *testing.T) {
 	req := createRequest("t", 1, 1)
 	addConfig(req, config.ReplicationGoal, new("3"))
 	w.decide(t, func(p *Plan) { p.CreateTopics(req) })
-	if p := w.image.Topics["t"].Partitions[0]; len(p.Replicas) != 3 {
+	if p := w.image.Topic("t").Partitions[0]; len(p.Replicas) != 3 {
 		t.Errorf("the partition is %s, want three replicas", describe(p))
 	}
 }

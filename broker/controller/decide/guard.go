@@ -81,9 +81,9 @@ func (p *Plan) Skipped() []error { return p.skipped }
 func (p *Plan) Decide(req kmsg.Request) (resp kmsg.Response, err error) {
 	var before *metadata.Image
 	if invariant.Expensive() {
-		before = p.replay().Indexed()
+		before = p.replay().Image()
 	}
-	nextProducerID := p.image().NextProducerID
+	nextProducerID := p.Image().NextProducerID
 	p.trace = newTrace(req, p.settings.Now)
 	err = p.Guard(func() {
 		resp = p.Handle(req)

@@ -29,7 +29,7 @@ func guardedWorld(t *testing.T) *world {
 // rewritePartition returns a decision that writes the changed state of t-0 in its next epoch.
 func rewritePartition(change func(*metadata.Partition)) func(*Plan) {
 	return func(p *Plan) {
-		topic := p.image().Topic("t")
+		topic := p.Image().Topic("t")
 		next := *topic.Partitions[0]
 		next.PartitionEpoch++
 		change(&next)
@@ -40,7 +40,7 @@ func rewritePartition(change func(*metadata.Partition)) func(*Plan) {
 // commitChange returns a decision that commits a partitionChange of t-0.
 func commitChange(prepare func(*partitionChange)) func(*Plan) {
 	return func(p *Plan) {
-		topic := p.image().Topic("t")
+		topic := p.Image().Topic("t")
 		c := p.change(topic, topic.Partitions[0])
 		prepare(c)
 		p.commit(topic, 0, c)
@@ -48,7 +48,7 @@ func commitChange(prepare func(*partitionChange)) func(*Plan) {
 }
 
 func setBrokerState(id int32, fenced, shuttingDown bool) func(*Plan) {
-	return func(p *Plan) { p.setState(p.image().Brokers[id], fenced, shuttingDown) }
+	return func(p *Plan) { p.setState(p.Image().Brokers[id], fenced, shuttingDown) }
 }
 
 func TestGuardRejectsOnlyTheViolatingDecision(t *testing.T) {
@@ -78,7 +78,7 @@ func TestGuardRejectsOnlyTheViolatingDecision(t *testing.T) {
 			p.Fence(2)
 			setBrokerState(2, false, false)(p)
 		}},
-		{"broker epoch is reused", "controller/registration", func(p *Plan) { p.add(&metadata.BrokerRecord{Broker: *p.image().Brokers[3]}) }},
+		{"broker epoch is reused", "controller/registration", func(p *Plan) { p.add(&metadata.BrokerRecord{Broker: *p.Image().Brokers[3]}) }},
 		{"config of an unknown topic", "controller/config-of-existing-topic", func(p *Plan) { p.pinTopic("unknown") }},
 		{"rollback keeps the ISRs", "controller/postcondition", func(p *Plan) { p.expect(distrusted(everyISR))() }},
 		{"floor is ignored", "controller/postcondition", func(p *Plan) { p.expect(raisedTo(Floor{LeaderEpoch: 9}))() }},
@@ -121,7 +121,7 @@ func TestViolatingPartitionDoesNotBlockFailoverOfOthers(t *testing.T) {
 	w := guardedWorld(t)
 	w.createOn(t, "u", 1, 2)
 	w.overwrite(t, "t", func(p *metadata.Partition) { p.LeaderEpoch = math.MaxInt32 })
-	stuck := w.image.Topics["t"].Partitions[0]
+	stuck := w.image.Topic("t").Partitions[0]
 	strict.Expect(t, "controller/record-applies")
 	p := NewPlan(w.image, w.settings, w.random)
 	if err := p.Guard(func() { p.Fence(1) }); err != nil || len(p.Skipped()) != 1 {
@@ -131,7 +131,7 @@ func TestViolatingPartitionDoesNotBlockFailoverOfOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, other := next.Topics["t"].Partitions[0], next.Topics["u"].Partitions[0]; !next.Brokers[1].Fenced || !got.Equal(stuck) || other.Leader != 2 {
+	if got, other := next.Topic("t").Partitions[0], next.Topic("u").Partitions[0]; !next.Brokers[1].Fenced || !got.Equal(stuck) || other.Leader != 2 {
 		t.Errorf("fenced %t, t = %s, u = %s; want node 1 fenced, t unchanged and u led by node 2", next.Brokers[1].Fenced, describe(got), describe(other))
 	}
 }
@@ -146,7 +146,7 @@ func TestViolatingPartitionDoesNotKeepNodeFenced(t *testing.T) {
 	if _, err := p.Decide(w.heartbeat(1)); err != nil || len(p.Skipped()) != 1 {
 		t.Fatalf("the heartbeat returned %v and skipped %v; want success with one skipped partition", err, p.Skipped())
 	}
-	if other := p.Image().Topics["u"].Partitions[0]; other.Leader != 1 {
+	if other := p.Image().Topic("u").Partitions[0]; other.Leader != 1 {
 		t.Errorf("u = %s, want leader 1", describe(other))
 	}
 }
@@ -163,7 +163,7 @@ func TestViolatingPartitionDoesNotBlockRegistration(t *testing.T) {
 	if err != nil || resp.(*kmsg.BrokerRegistrationResponse).ErrorCode != 0 || len(p.Skipped()) != 1 {
 		t.Fatalf("the registration returned %+v and %v, and skipped %v; want success with one skipped partition", resp, err, p.Skipped())
 	}
-	got, other := p.Image().Topics["t"].Partitions[0], p.Image().Topics["u"].Partitions[0]
+	got, other := p.Image().Topic("t").Partitions[0], p.Image().Topic("u").Partitions[0]
 	if got.Leader != metadata.NoLeader || !slices.Equal(got.ISR, []int32{2}) || len(got.ELR) > 0 || other.Leader != 2 {
 		t.Errorf("t = %s, u = %s; want t without a leader and without node 1, and u led by node 2", describe(got), describe(other))
 	}
@@ -175,7 +175,7 @@ func TestMalformedPartitionCanStillChange(t *testing.T) {
 	w := guardedWorld(t)
 	w.overwrite(t, "t", func(p *metadata.Partition) { p.Adding, p.Removing = []int32{3}, []int32{3} })
 	w.decide(t, func(p *Plan) { p.Fence(1) })
-	if p := w.image.Topics["t"].Partitions[0]; p.Leader != 2 {
+	if p := w.image.Topic("t").Partitions[0]; p.Leader != 2 {
 		t.Errorf("partition = %s, want leader 2", describe(p))
 	}
 }
@@ -239,7 +239,7 @@ func TestUnrecordedProducerIDBlockIsAViolation(t *testing.T) {
 
 // overwrite commits a state of a topic's only partition that no decision would produce.
 func (w *world) overwrite(t *testing.T, name string, change func(*metadata.Partition)) {
-	topic := w.image.Topics[name]
+	topic := w.image.Topic(name)
 	record := &metadata.PartitionRecord{TopicID: topic.ID, Partition: *topic.Partitions[0]}
 	record.Partition.PartitionEpoch++
 	change(&record.Partition)

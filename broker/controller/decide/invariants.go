@@ -17,7 +17,7 @@ import (
 
 // checkRecord checks a record against the image to which it is about to be applied.
 func (p *Plan) checkRecord(record metadata.Record) error {
-	image := p.image()
+	image := p.Image()
 	if level := metadata.RecordLevel(record); level > image.Level() {
 		return invariant.Violated("controller/record-level", "%T requires metadata.version %s, but the cluster has %s",
 			record, metadata.LevelName(level), metadata.LevelName(image.Level()))
@@ -69,12 +69,12 @@ func (p *Plan) checkRecord(record metadata.Record) error {
 
 // registrationDefect returns the rule that a new registration breaks, or "".
 func (p *Plan) registrationDefect(next *metadata.Broker) string {
-	for id, other := range p.image().Brokers {
+	for id, other := range p.Image().Brokers {
 		if id != next.ID && other.DirectoryID == next.DirectoryID {
 			return "the directory belongs to another node"
 		}
 	}
-	switch old := p.image().Brokers[next.ID]; {
+	switch old := p.Image().Brokers[next.ID]; {
 	case changesOnlyLease(old, next):
 	case !next.Fenced || next.ShuttingDown:
 		return "the process does not start fenced"
@@ -251,10 +251,10 @@ func (p *Plan) checkDecision(records []metadata.Record) error {
 
 // checkLeftISRs checks that an inactive node is in no ISR, and so leads no partition.
 func (p *Plan) checkLeftISRs(node int32) error {
-	if p.image().Active(node) {
+	if p.Image().Active(node) {
 		return nil
 	}
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if slices.Contains(partition.ISR, node) {
 				return invariant.Violated("controller/inactive-node-in-isr", "node %d is inactive, but %s-%d is %+v", node, topic.Name, index, *partition)
@@ -275,7 +275,7 @@ func (p *Plan) checkProducerIDs(resp kmsg.Response, first int64) error {
 		start, count, granted = block.ProducerIDStart, int64(block.ProducerIDLen), true
 		first = max(first, aging.ProducerID.First())
 	}
-	if next := p.image().NextProducerID; start != first || start+count != next || granted && count <= 0 {
+	if next := p.Image().NextProducerID; start != first || start+count != next || granted && count <= 0 {
 		return invariant.Violated("controller/producer-id-block", "the response has %d IDs from %d, and the next ID changes from %d to %d", count, start, first, next)
 	}
 	return nil

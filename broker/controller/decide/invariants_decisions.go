@@ -20,12 +20,12 @@ func (p *Plan) expect(postcondition func(effect) string) (check func()) {
 	if !invariant.Expensive() {
 		return func() {}
 	}
-	before, skipped := p.replay().Indexed(), len(p.skipped)
+	before, skipped := p.replay().Image(), len(p.skipped)
 	return func() {
 		if p.violation != nil || len(p.skipped) > skipped {
 			return
 		}
-		if defect := postcondition(effect{before, p.image(), &p.settings}); defect != "" {
+		if defect := postcondition(effect{before, p.Image(), &p.settings}); defect != "" {
 			p.violation = invariant.Violated("controller/postcondition", "%s", defect)
 		}
 	}

@@ -77,7 +77,7 @@ func (p *Plan) modelOf(topic *metadata.Topic, index int32, c *partitionChange) *
 }
 
 func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, settings config.Topic) *partitionModel {
-	image, old := p.image(), c.old
+	image, old := p.Image(), c.old
 	impaired := func(node int32) bool { return p.settings.Full != nil && p.settings.Full(node, topic.ID, index) }
 	m := &partitionModel{
 		old: old, replicas: c.replicas, adding: c.adding, removing: c.removing, isr: c.targetISR, lostDisk: c.lostDisk,
@@ -407,7 +407,7 @@ func (p *Plan) checkNothingIsDue(records []metadata.Record) error {
 	if !unfenced && !allChanged && len(changed) == 0 {
 		return nil
 	}
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		if reconfigured := allChanged || changed[topic.Name]; reconfigured || unfenced {
 			if err := p.checkTopicIsSettled(topic, reconfigured); err != nil {
 				return err
@@ -429,7 +429,7 @@ func (p *Plan) checkTopicIsSettled(topic *metadata.Topic, reconfigured bool) err
 		}
 		// Resolve the topic's configs again, because a bug may be in the plan's cache of them.
 		if settings == nil {
-			settings = new(p.layers().Topic(p.image().TopicConfig(topic.Name)))
+			settings = new(p.layers().Topic(p.Image().TopicConfig(topic.Name)))
 		}
 		if defect := p.newModel(topic, int32(index), p.change(topic, partition), *settings).defect(partition); defect != "" {
 			return invariant.Violated("controller/change-is-due", "%s-%d stays %+v, but %s", topic.Name, index, *partition, defect)

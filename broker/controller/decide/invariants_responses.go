@@ -26,7 +26,7 @@ type effect struct {
 // checkResponse checks that a response matches the change in the metadata: everything that it
 // reports as successful has taken effect, and nothing that it reports as failed.
 func (p *Plan) checkResponse(req kmsg.Request, resp kmsg.Response, before *metadata.Image) error {
-	e, defect := effect{before, p.image(), &p.settings}, ""
+	e, defect := effect{before, p.Image(), &p.settings}, ""
 	switch req := req.(type) {
 	case *kmsg.BrokerRegistrationRequest:
 		defect = firstDefect(req, resp, e.registration, e.nodeAsRequested)

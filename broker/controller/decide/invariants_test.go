@@ -32,7 +32,8 @@ func TestPartitionInvariantsHoldUnderRandomEvents(t *testing.T) {
 		m.createOn(t, "a", 1, 2, 3)
 		m.createOn(t, "b", 3, 1)
 		m.createOn(t, "c", 2)
-		for name, topic := range m.image.Topics {
+		for topic := range m.image.AllTopics() {
+			name := topic.Name
 			m.complete[name] = slices.Clone(topic.Partitions[0].ISR)
 		}
 		for range rapid.IntRange(1, 40).Draw(t, "events") {
@@ -80,7 +81,7 @@ func (m *invariants) event(t *rapid.T) {
 	case "lose", "find", "full":
 		var code int16
 		m.decide(t, func(p *Plan) { code = p.AssignReplicasToDirs(m.assignment(node, topic, what)).ErrorCode })
-		if p := m.image.Topics[topic].Partitions[0]; what == "lose" && code == 0 && slices.Contains(p.Replicas, node) {
+		if p := m.image.Topic(topic).Partitions[0]; what == "lose" && code == 0 && slices.Contains(p.Replicas, node) {
 			m.complete[topic] = without(m.complete[topic], []int32{node})
 			if p.Leader == node {
 				t.Fatalf("node %d still leads %s after its disk failed: %s", node, topic, describe(p))
@@ -115,12 +116,13 @@ func (m *invariants) event(t *rapid.T) {
 	case "unclean":
 		m.set(t, metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}, "unclean.leader.election.enable", fmt.Sprint(rapid.Bool().Draw(t, "enable")))
 	}
-	for name, topic := range m.image.Topics {
+	for topic := range m.image.AllTopics() {
+		name := topic.Name
 		m.complete[name] = slices.DeleteFunc(m.complete[name], func(node int32) bool {
 			return !slices.Contains(topic.Partitions[0].Replicas, node) // its log is deleted
 		})
-		m.checkCopies(t, what, name, before.Topics[name].Partitions[0], topic.Partitions[0])
-		m.check(t, what, name, before.Topics[name].Partitions[0], topic.Partitions[0], uncleanAsked)
+		m.checkCopies(t, what, name, before.Topic(name).Partitions[0], topic.Partitions[0])
+		m.check(t, what, name, before.Topic(name).Partitions[0], topic.Partitions[0], uncleanAsked)
 	}
 }
 
@@ -139,7 +141,7 @@ func (m *invariants) set(t *rapid.T, resource metadata.ConfigResource, key, valu
 
 // alterISR acts as the leader: it drops random followers, and adds others as having caught up.
 func (m *invariants) alterISR(t *rapid.T, topic string) {
-	partition := m.image.Topics[topic].Partitions[0]
+	partition := m.image.Topic(topic).Partitions[0]
 	if partition.Leader == metadata.NoLeader {
 		return
 	}
@@ -165,14 +167,14 @@ func (m *invariants) alterISR(t *rapid.T, topic string) {
 // outside the ISR then lack the record. Even a lagging leader knows the partition's current state,
 // or its requests and those of its followers would be rejected.
 func (m *invariants) commitRecord(topic string) {
-	partition := m.image.Topics[topic].Partitions[0]
+	partition := m.image.Topic(topic).Partitions[0]
 	heard := m.heard[topic]
-	if heard == nil || !heard.Topics[topic].Partitions[0].Equal(partition) {
+	if heard == nil || !heard.Topic(topic).Partitions[0].Equal(partition) {
 		heard = m.image
 		m.heard[topic] = heard
 	}
-	layers := config.Layers{Cluster: heard.Configs[metadata.ConfigResource{Type: metadata.ResourceBroker}], Static: fileOf(partition.Leader)}
-	minISR := int(layers.Topic(heard.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic}]).MinInsyncReplicas)
+	layers := config.Layers{Cluster: heard.Config(metadata.ConfigResource{Type: metadata.ResourceBroker}), Static: fileOf(partition.Leader)}
+	minISR := int(layers.Topic(heard.TopicConfig(topic)).MinInsyncReplicas)
 	if partition.Leader != metadata.NoLeader && len(partition.ISR) >= min(minISR, len(partition.Replicas)) {
 		m.complete[topic] = slices.Clone(partition.ISR)
 	}

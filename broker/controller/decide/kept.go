@@ -22,7 +22,7 @@ import (
 // keepWindow returns for how long a topic that is deleted now is kept.
 func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
 	// An earlier state of the transaction coordinator would end transactions a second time.
-	level := p.image().Level()
+	level := p.Image().Level()
 	if level < metadata.Level45 || topic.Name == metadata.TransactionTopic || level < metadata.Level46 && metadata.HoldsGroupState(topic.Name) {
 		return 0
 	}
@@ -40,7 +40,7 @@ func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
 // fenced together. It does not outlast the topic's objects. A topic that is being renamed is always
 // kept.
 func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects, renaming bool) {
-	previous := kept.Find(p.image(), topic.ID)
+	previous := kept.Find(p.Image(), topic.ID)
 	carriedOver := previous.CarryOverRecords()
 	p.addAll(previous.ForgetRecords())
 	window := p.keepWindow(topic)
@@ -61,7 +61,7 @@ func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects, renaming bool) {
 		}
 	}
 	now := p.settings.Now
-	p.addAll(kept.KeepRecords(topic, p.image().TopicConfig(topic.Name), partitions, now.UnixMilli(), now.Add(window).UnixMilli()))
+	p.addAll(kept.KeepRecords(topic, p.Image().TopicConfig(topic.Name), partitions, now.UnixMilli(), now.Add(window).UnixMilli()))
 	p.addAll(carriedOver)
 }
 
@@ -72,7 +72,7 @@ func (p *Plan) addAll(records []metadata.Record) {
 }
 
 func (p *Plan) keptTopics() []kept.Topic {
-	return slices.DeleteFunc(slices.Collect(kept.All(p.image())), kept.Topic.IsRestored)
+	return slices.DeleteFunc(slices.Collect(kept.All(p.Image())), kept.Topic.IsRestored)
 }
 
 // leaveKept is like leave for the partitions of deleted topics.
@@ -127,12 +127,12 @@ func (p *Plan) ExpireKeptTopics() {
 
 // handleHistory handles a history.Request.
 func (p *Plan) handleHistory(req *history.Request) *history.Response {
-	t := kept.Find(p.image(), req.TopicID)
+	t := kept.Find(p.Image(), req.TopicID)
 	f := p.requireLevel(metadata.Level45, "The history and undo")
 	switch {
 	case f != nil:
 	case req.Report != nil:
-		if receipt := history.ReceiptRecord(p.image(), req.Report); receipt != nil {
+		if receipt := history.ReceiptRecord(p.Image(), req.Report); receipt != nil {
 			p.add(receipt)
 			p.appendHistory(req.Report.Changes)
 		}
@@ -149,7 +149,7 @@ func (p *Plan) handleHistory(req *history.Request) *history.Response {
 	case req.Replace:
 		f = p.replaceWithKept(t, req.RestoreAs, req.ValidateOnly)
 	case t.IsRestored():
-		if name := p.image().TopicByID(t.ID).Name; name != req.RestoreAs { // otherwise this is a retry
+		if name := p.Image().TopicByID(t.ID).Name; name != req.RestoreAs { // otherwise this is a retry
 			f = failf(kerr.TopicAlreadyExists, "The topic has been restored as %s.", name)
 		}
 	case !req.Erase:
@@ -168,11 +168,11 @@ func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failur
 	if f := p.checkRestorable(t, name); f != nil || validateOnly {
 		return f
 	}
-	displaced := t.WouldBeDisplaced(p.image(), name)
+	displaced := t.WouldBeDisplaced(p.Image(), name)
 	p.addKept(t, name, 0)
 	if displaced {
 		p.addAll(t.DisplacedRecords(t.Name()))
-		if holder := p.image().Topic(t.Name()); holder != nil {
+		if holder := p.Image().Topic(t.Name()); holder != nil {
 			p.add(t.DisplacedByRecord(holder.ID))
 		}
 	}
@@ -182,7 +182,7 @@ func (p *Plan) restoreKept(t kept.Topic, name string, validateOnly bool) *failur
 // addKept adds a deleted topic again, with leaderless partitions whose leader epochs are at least
 // epochMin.
 func (p *Plan) addKept(t kept.Topic, name string, epochMin int32) {
-	tombstone, configs := p.image().DeletedTopic(t.ID), t.Configs()
+	tombstone, configs := p.Image().DeletedTopic(t.ID), t.Configs()
 	if tombstone != nil {
 		p.add(&metadata.ForgetTopicRecord{ID: t.ID})
 	}
@@ -206,7 +206,7 @@ func (p *Plan) addKept(t kept.Topic, name string, epochMin int32) {
 		p.setPartition(topic, index, &metadata.Partition{
 			Replicas: last.Replicas, Adding: last.Adding, Removing: last.Removing, ELR: last.ELR,
 			Leader: metadata.NoLeader, LastKnownLeader: last.LastKnownLeader,
-			LeaderEpoch: max(last.LeaderEpoch, epochMin, p.image().LeaderEpochFloor(metadata.AllNodes)), PartitionEpoch: last.PartitionEpoch + 1,
+			LeaderEpoch: max(last.LeaderEpoch, epochMin, p.Image().LeaderEpochFloor(metadata.AllNodes)), PartitionEpoch: last.PartitionEpoch + 1,
 		}, last.LastInSync)
 		if tombstone != nil && tombstone.Tiers[index] != (metadata.Tier{}) {
 			p.add(&metadata.TierRecord{TopicID: t.ID, Index: index, Tier: tombstone.Tiers[index]})
@@ -219,7 +219,7 @@ func (p *Plan) checkKept(t kept.Topic) *failure {
 	switch {
 	case !t.IsKept() || p.base.TopicByID(t.ID) != nil: // replicas would miss a deletion in this batch
 		return failf(kerr.UnknownTopicID, "The deleted topic %s is not kept.", metadata.FormatID(t.ID))
-	case p.layers().Topic(t.Configs()).Tiered && p.image().DeletedTopic(t.ID) == nil:
+	case p.layers().Topic(t.Configs()).Tiered && p.Image().DeletedTopic(t.ID) == nil:
 		return failf(kerr.UnknownTopicID, "This cluster no longer has the tiered records of %s.", t.Name())
 	}
 	return nil
@@ -229,7 +229,7 @@ func (p *Plan) checkRestorable(t kept.Topic, name string) *failure {
 	switch f := p.checkKept(t); {
 	case f != nil:
 		return f
-	case p.image().Topic(name) != nil:
+	case p.Image().Topic(name) != nil:
 		return failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	case name != t.Name() && metadata.HoldsGroupState(t.Name()):
 		return failf(kerr.InvalidTopicException, "%s can only be restored under its own name.", t.Name())

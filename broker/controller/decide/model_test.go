@@ -55,7 +55,7 @@ type modelWorld struct {
 	reportsLogs bool
 }
 
-func (m *modelWorld) partition() *metadata.Partition { return m.image.Topics["t"].Partitions[0] }
+func (m *modelWorld) partition() *metadata.Partition { return m.image.Topic("t").Partitions[0] }
 
 func (m *modelWorld) request(t *rapid.T, req kmsg.Request) {
 	m.decide(t, func(p *Plan) {
@@ -79,7 +79,7 @@ func (m *modelWorld) restart(t *rapid.T, node int32, how restart) {
 }
 
 func (m *modelWorld) event(t *rapid.T) {
-	node, topic := rapid.Int32Range(1, 4).Draw(t, "node"), m.image.Topics["t"]
+	node, topic := rapid.Int32Range(1, 4).Draw(t, "node"), m.image.Topic("t")
 	resource := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}
 	events := []string{
 		"report", "report", "report", "heartbeat", "heartbeat", "fence", "fence", "alter", "alter", "restart", "shutdown", "unregister",

@@ -298,8 +298,8 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 	c := &partitionChange{
 		old:        partition,
 		minISR:     int(settings.MinInsyncReplicas),
-		noELR:      p.image().FeatureLevel(metadata.EligibleLeaderReplicas) == 0,
-		acceptable: p.image().Active,
+		noELR:      p.Image().FeatureLevel(metadata.EligibleLeaderReplicas) == 0,
+		acceptable: p.Image().Active,
 		full:       p.full(topic, partition),
 		election:   electAny,
 		targetISR:  partition.ISR,
@@ -309,7 +309,7 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 	}
 	c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition)
 	c.verifies = func(node int32) bool {
-		broker := p.image().Brokers[node]
+		broker := p.Image().Brokers[node]
 		return broker != nil && broker.Is(metadata.VerifiesLastCopy)
 	}
 	if settings.UncleanLeaderElection {

@@ -41,7 +41,7 @@ func isPlanned(topic *kmsg.AlterPartitionAssignmentsRequestTopic) bool {
 }
 
 func (p *Plan) pinTopic(name string) {
-	if !isTopicPinned(p.image(), name) {
+	if !isTopicPinned(p.Image(), name) {
 		resource := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name}
 		p.add(&metadata.ConfigRecord{Resource: resource, Key: config.PinnedTopic, Value: "true"})
 	}
@@ -64,15 +64,15 @@ func (g replicaGains) add(before, after *metadata.Partition) {
 // average. It unpins a node that gains replicas. manual holds the gains from the operator's own
 // moves, and other holds those from moves planned by package balance and from cancellations.
 func (p *Plan) updateNodePins(manual, other replicaGains) {
-	pinned := slices.DeleteFunc(pinnedNodes(p.image()), func(id int32) bool { return manual[id]+other[id] > 0 })
+	pinned := slices.DeleteFunc(pinnedNodes(p.Image()), func(id int32) bool { return manual[id]+other[id] > 0 })
 	losers := slices.DeleteFunc(slices.Collect(maps.Keys(manual)), func(id int32) bool {
-		broker := p.image().Brokers[id]
+		broker := p.Image().Brokers[id]
 		return manual[id] >= 0 || broker == nil || !broker.Serves()
 	})
 	if len(losers) > 0 {
-		replicas, total := countReplicas(p.image())
+		replicas, total := countReplicas(p.Image())
 		for _, id := range losers {
-			if replicas[id] < max(total/p.image().Servers(), 1) {
+			if replicas[id] < max(total/p.Image().Servers(), 1) {
 				pinned = append(pinned, id)
 			}
 		}
@@ -98,12 +98,12 @@ func countReplicas(image *metadata.Image) (byNode map[int32]int, total int) {
 
 // unpinNode removes the pin of an unregistered node, because another node may get its ID.
 func (p *Plan) unpinNode(id int32) {
-	p.setPinnedNodes(without(pinnedNodes(p.image()), []int32{id}))
+	p.setPinnedNodes(without(pinnedNodes(p.Image()), []int32{id}))
 }
 
 func (p *Plan) setPinnedNodes(ids []int32) {
 	slices.Sort(ids)
-	if ids = slices.Compact(ids); slices.Equal(ids, pinnedNodes(p.image())) {
+	if ids = slices.Compact(ids); slices.Equal(ids, pinnedNodes(p.Image())) {
 		return
 	}
 	items := make([]string, len(ids))

@@ -104,9 +104,6 @@ func (p *Plan) Batch() metadata.Batch {
 // next changes.
 func (p *Plan) Image() *metadata.Image { return p.builder.Image() }
 
-// image is like Image, but always returns the indexed form (see [metadata.Image.Indexed]).
-func (p *Plan) image() *metadata.Image { return p.builder.Indexed() }
-
 // Handle decides a request and returns its response. It returns nil only for requests that Handles
 // doesn't support.
 func (p *Plan) Handle(req kmsg.Request) kmsg.Response {
@@ -182,7 +179,7 @@ var handled = []kmsg.Key{
 // NameCluster sets the ID and the initial feature levels of a new cluster. It does nothing if the
 // cluster already has an ID.
 func (p *Plan) NameCluster(id string) {
-	if p.image().ClusterID != "" {
+	if p.Image().ClusterID != "" {
 		return
 	}
 	p.add(&metadata.ClusterRecord{ClusterID: id})
@@ -194,7 +191,7 @@ func (p *Plan) NameCluster(id string) {
 		if f.Name == metadata.ShareVersion && p.settings.InitialLevel != 0 {
 			level = metadata.DeadLetterLevel - 1 // nodes of older releases must be able to join
 		}
-		if level != p.image().FeatureLevel(f.Name) {
+		if level != p.Image().FeatureLevel(f.Name) {
 			p.add(&metadata.FeatureRecord{Name: f.Name, Level: level})
 		}
 	}
@@ -212,7 +209,7 @@ func (p *Plan) add(record metadata.Record) {
 	if r, ok := record.(*metadata.ConfigRecord); ok && r.Key == "min.insync.replicas" {
 		defer p.preserveLastInSync(r.Resource)()
 	}
-	p.trace.observe(p.image(), record)
+	p.trace.observe(p.Image(), record)
 	if err := p.builder.Apply(record); err != nil {
 		if p.violation == nil {
 			p.violation = invariant.Violated("controller/record-applies", "%v", err)
@@ -238,7 +235,7 @@ func (p *Plan) newUUID() (id metadata.UUID) {
 		id[8] = id[8]&0x3f | 0x80 // variant RFC 9562
 		// Like Kafka, skip IDs whose base64 form starts with a dash, which its tools would parse as
 		// a flag.
-		if id[0]>>2 != 62 && p.image().TopicByID(id) == nil && p.image().DeletedTopic(id) == nil {
+		if id[0]>>2 != 62 && p.Image().TopicByID(id) == nil && p.Image().DeletedTopic(id) == nil {
 			return id
 		}
 	}
@@ -250,7 +247,7 @@ func (p *Plan) topicConfig(topic string) config.Topic {
 	if resolved, ok := p.topics[topic]; ok {
 		return resolved
 	}
-	resolved := p.layers().Topic(p.image().TopicConfig(topic))
+	resolved := p.layers().Topic(p.Image().TopicConfig(topic))
 	if p.topics == nil {
 		p.topics = map[string]config.Topic{}
 	}
@@ -261,7 +258,7 @@ func (p *Plan) topicConfig(topic string) config.Topic {
 // layers returns the cluster-wide dynamic configuration on top of this node's static one.
 func (p *Plan) layers() config.Layers {
 	return config.Layers{
-		Cluster: p.image().Config(metadata.ConfigResource{Type: metadata.ResourceBroker}),
+		Cluster: p.Image().Config(metadata.ConfigResource{Type: metadata.ResourceBroker}),
 		Static:  p.settings.Static,
 	}
 }

@@ -18,11 +18,11 @@ const ProducerIDBlock = 1000
 // reused, even if the response is lost.
 func (p *Plan) AllocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) *kmsg.AllocateProducerIDsResponse {
 	resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
-	if code := checkEpoch(p.image().Brokers[req.BrokerID], req.BrokerEpoch); code != nil {
+	if code := checkEpoch(p.Image().Brokers[req.BrokerID], req.BrokerEpoch); code != nil {
 		resp.ErrorCode = code.Code
 		return resp
 	}
-	first := max(p.image().NextProducerID, aging.ProducerID.First())
+	first := max(p.Image().NextProducerID, aging.ProducerID.First())
 	aging.ProducerID.Advanced(first, first+ProducerIDBlock)
 	if first > math.MaxInt64-ProducerIDBlock {
 		resp.ErrorCode = kerr.UnknownServerError.Code

@@ -23,7 +23,7 @@ func (p *Plan) checkProtection(resource metadata.ConfigResource, next map[string
 		}
 		return nil
 	}
-	before, after, old := p.layers(), p.layers(), p.image().Config(resource)
+	before, after, old := p.layers(), p.layers(), p.Image().Config(resource)
 	switch {
 	case resource.Type == metadata.ResourceTopic && config.IsProtected(old):
 		return compare(resource.Name, before.Topic(old), after.Topic(next))
@@ -36,7 +36,7 @@ func (p *Plan) checkProtection(resource metadata.ConfigResource, next map[string
 	default:
 		before.Broker, after.Broker = old, next
 	}
-	for topic, configs := range p.image().ConfigsOfType(metadata.ResourceTopic) {
+	for topic, configs := range p.Image().ConfigsOfType(metadata.ResourceTopic) {
 		if !config.IsProtected(configs) {
 			continue
 		}

@@ -125,7 +125,7 @@ func (p *Plan) alterQuotas(entity metadata.QuotaEntity, entry *kmsg.AlterClientQ
 		return nil
 	}
 	for _, op := range entry.Ops {
-		current, set := p.image().Quota(entity)[op.Key]
+		current, set := p.Image().Quota(entity)[op.Key]
 		switch {
 		case op.Remove && set:
 			p.add(&metadata.QuotaRecord{Entity: entity, Key: op.Key, Remove: true})

@@ -32,7 +32,7 @@ func (p *Plan) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 		for _, rp := range rt.Partitions {
 			one := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			one.Partition = rp.Partition
-			before := p.image().Topic(rt.Topic).Partition(rp.Partition)
+			before := p.Image().Topic(rt.Topic).Partition(rp.Partition)
 			f := p.reassign(rt.Topic, rp.Partition, rp.Replicas, req.AllowReplicationFactorChange)
 			if f == nil {
 				gains := other
@@ -40,7 +40,7 @@ func (p *Plan) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 					gains = manual
 					p.pinTopic(rt.Topic)
 				}
-				gains.add(before, p.image().Topic(rt.Topic).Partition(rp.Partition))
+				gains.add(before, p.Image().Topic(rt.Topic).Partition(rp.Partition))
 			}
 			one.ErrorCode, one.ErrorMessage = f.wire()
 			result.Partitions = append(result.Partitions, one)
@@ -53,7 +53,7 @@ func (p *Plan) AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRe
 
 // reassign moves one partition to target. A nil target cancels the reassignment in progress.
 func (p *Plan) reassign(name string, index int32, target []int32, anyFactor bool) *failure {
-	topic := p.image().Topic(name)
+	topic := p.Image().Topic(name)
 	if topic == nil {
 		return failf(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
 	}
@@ -124,12 +124,12 @@ func retarget(c *partitionChange, target []int32) {
 func (p *Plan) ListPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) *kmsg.ListPartitionReassignmentsResponse {
 	resp := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
 	if len(req.Topics) == 0 {
-		for topic := range p.image().AllTopics() {
+		for topic := range p.Image().AllTopics() {
 			addReassignments(resp, topic, indexesOf(topic))
 		}
 	}
 	for _, requested := range req.Topics {
-		if topic := p.image().Topic(requested.Topic); topic != nil {
+		if topic := p.Image().Topic(requested.Topic); topic != nil {
 			addReassignments(resp, topic, requested.Partitions)
 		}
 	}

@@ -77,7 +77,7 @@ const leaderEpochMax = math.MaxInt32 - 1<<24
 
 // Recover elects a leader for a partition that has none, if the reports of its replicas allow it.
 func (p *Plan) Recover(topicID metadata.UUID, index int32) {
-	topic := p.image().TopicByID(topicID)
+	topic := p.Image().TopicByID(topicID)
 	if partition := topic.Partition(index); partition != nil && partition.Leader == metadata.NoLeader {
 		p.commit(topic, index, p.change(topic, partition))
 	}
@@ -91,23 +91,23 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 	}
 	r := &recovery{logs: map[int32]*ReplicaLog{}, timeout: p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout}
 	r.electsEmpty = p.settings.EmptyLeaderElection
-	r.stale = p.image().StaleReplicas(topicID, index, partition.PartitionEpoch)
+	r.stale = p.Image().StaleReplicas(topicID, index, partition.PartitionEpoch)
 	for _, node := range partition.Replicas {
-		if p.image().Brokers[node] != nil {
+		if p.Image().Brokers[node] != nil {
 			r.registered = append(r.registered, node)
 		}
-		if !p.image().Active(node) {
+		if !p.Image().Active(node) {
 			continue
 		}
-		if !p.image().Brokers[node].Is(metadata.ReportsLogs) {
+		if !p.Image().Brokers[node].Is(metadata.ReportsLogs) {
 			return nil
 		}
-		if p.image().Brokers[node].Is(metadata.UnverifiedLogs) {
+		if p.Image().Brokers[node].Is(metadata.UnverifiedLogs) {
 			r.unverified = append(r.unverified, node)
 		}
 		if log := p.settings.Logs(node, topicID, index); log != nil && log.PartitionEpoch == partition.PartitionEpoch {
 			r.logs[node] = log
-			if mayBeOfLostHistory(p.image(), node, log) {
+			if mayBeOfLostHistory(p.Image(), node, log) {
 				r.ahead = append(r.ahead, node)
 			}
 			if log.Substitute {

@@ -14,7 +14,7 @@ import (
 // replaceWithKept gives a topic its name back, whether it is kept or was restored under another one.
 // A newer topic with the name is displaced in the same batch, so no client can take it in between.
 func (p *Plan) replaceWithKept(t kept.Topic, name string, validateOnly bool) *failure {
-	live, newer := p.image().TopicByID(t.ID), p.image().Topic(name)
+	live, newer := p.Image().TopicByID(t.ID), p.Image().Topic(name)
 	if live != nil && live.Name == name {
 		return nil // a retry
 	}
@@ -28,7 +28,7 @@ func (p *Plan) replaceWithKept(t kept.Topic, name string, validateOnly bool) *fa
 			epochMin = max(epochMin, partition.LeaderEpoch+1)
 		}
 		p.renameTopic(newer, p.displacedName(newer), 0)
-		displaced := kept.Find(p.image(), newer.ID)
+		displaced := kept.Find(p.Image(), newer.ID)
 		p.addAll(append(displaced.DisplacedRecords(name), displaced.DisplacedByRecord(t.ID)))
 	}
 	if live != nil {
@@ -53,18 +53,18 @@ func (p *Plan) checkReplaceable(t kept.Topic, name string, live, newer *metadata
 		return failf(kerr.LeaderNotAvailable, "Topic %s is just being created or restored.", name)
 	case newer == nil:
 		return p.checkCollision(name)
-	case config.IsProtected(p.image().TopicConfig(name)):
+	case config.IsProtected(p.Image().TopicConfig(name)):
 		return protectedAgainst(name, "replacement")
 	}
 	displaced := p.displacedName(newer)
-	if p.image().Topic(displaced) != nil {
+	if p.Image().Topic(displaced) != nil {
 		return failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", displaced)
 	}
 	return p.checkCollision(displaced)
 }
 
 func (p *Plan) displacedName(topic *metadata.Topic) string {
-	return kept.DisplacedName(kept.DisplacedBase(p.image(), topic.Name), topic.ID)
+	return kept.DisplacedName(kept.DisplacedBase(p.Image(), topic.Name), topic.ID)
 }
 
 // isNamedInBatch reports whether a topic, which may be nil, got its name in this batch. Its replicas
@@ -81,7 +81,7 @@ func (p *Plan) renameTopic(topic *metadata.Topic, name string, epochMin int32) {
 	trace := p.trace
 	p.trace = nil // the history shows neither the deletion nor the restore
 	p.removeTopic(topic, true)
-	t := kept.Find(p.image(), topic.ID)
+	t := kept.Find(p.Image(), topic.ID)
 	p.addKept(t, name, epochMin)
 	p.add(t.RenamedRecord())
 	p.trace = trace

@@ -20,7 +20,7 @@ func (p *Plan) restoredTopic(want kmsg.CreateTopicsRequestTopic, state *restored
 	if f := p.requireLevel(metadata.Level44, "Restored topics"); f != nil {
 		return nil, f
 	}
-	if existing := p.image().Topic(want.Topic); existing != nil && existing.ID == state.ID {
+	if existing := p.Image().Topic(want.Topic); existing != nil && existing.ID == state.ID {
 		// This is a retry after a lost response. An error could make the client delete the objects.
 		topic := &newTopic{name: want.Topic, restored: state}
 		for _, partition := range existing.Partitions {
@@ -42,7 +42,7 @@ func (p *Plan) checkRestoredState(topic *newTopic) *failure {
 	switch {
 	case isReservedID(state.ID):
 		return failf(kerr.InvalidRequest, "The topic ID %s is reserved.", metadata.FormatID(state.ID))
-	case p.image().TopicByID(state.ID) != nil || p.image().DeletedTopic(state.ID) != nil || kept.Find(p.image(), state.ID).Exists():
+	case p.Image().TopicByID(state.ID) != nil || p.Image().DeletedTopic(state.ID) != nil || kept.Find(p.Image(), state.ID).Exists():
 		return failf(kerr.InvalidRequest, "The topic ID %s belongs to another topic, or to a deleted one.", metadata.FormatID(state.ID))
 	case state.NextProducerID < 0 || state.NextProducerID > producerIDFloorMax:
 		return failf(kerr.InvalidRequest, "The next producer ID must be between 0 and %d, got %d.", int64(producerIDFloorMax), state.NextProducerID)
@@ -78,7 +78,7 @@ func isReservedID(id metadata.UUID) bool { return [15]byte(id[:15]) == [15]byte{
 // so no node sees the empty partitions in leader epoch 0.
 func (p *Plan) restoreState(state *restored.Topic) {
 	for index, want := range state.Partitions {
-		topic := p.image().TopicByID(state.ID)
+		topic := p.Image().TopicByID(state.ID)
 		if next := *topic.Partitions[index]; want.LeaderEpoch > next.LeaderEpoch {
 			lastInSync := p.lastInSync(topic, int32(index), &next)
 			next.LeaderEpoch, next.PartitionEpoch = want.LeaderEpoch, next.PartitionEpoch+1
@@ -88,7 +88,7 @@ func (p *Plan) restoreState(state *restored.Topic) {
 			p.add(&metadata.TierRecord{TopicID: state.ID, Index: int32(index), Tier: want.Tier})
 		}
 	}
-	if state.NextProducerID > p.image().NextProducerID {
+	if state.NextProducerID > p.Image().NextProducerID {
 		p.add(&metadata.ProducerIDsRecord{Next: state.NextProducerID})
 	}
 }

@@ -40,12 +40,12 @@ func (f Floor) Max(other Floor) Floor {
 // records the floor of the epochs, because they may have been assigned again before it was known.
 func (p *Plan) RaiseTo(floor Floor) {
 	defer p.expect(raisedTo(floor))()
-	if next := min(floor.ProducerID, producerIDFloorMax); next > p.image().NextProducerID {
+	if next := min(floor.ProducerID, producerIDFloorMax); next > p.Image().NextProducerID {
 		p.add(&metadata.ProducerIDsRecord{Next: next})
 	}
 	epoch := min(floor.LeaderEpoch, leaderEpochMax)
 	p.RecordFloor(metadata.AllNodes, floor)
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if partition.LeaderEpoch < epoch {
 				next := *partition
@@ -58,7 +58,7 @@ func (p *Plan) RaiseTo(floor Floor) {
 
 // RecordFloor records the floor of the metadata that a node has given up.
 func (p *Plan) RecordFloor(node int32, floor Floor) {
-	if epoch := min(floor.LeaderEpoch, leaderEpochMax); epoch > p.image().LeaderEpochFloor(node) {
+	if epoch := min(floor.LeaderEpoch, leaderEpochMax); epoch > p.Image().LeaderEpochFloor(node) {
 		p.add(metadata.LeaderEpochFloorRecord(node, epoch))
 	}
 }
@@ -105,7 +105,7 @@ func everyISR(metadata.UUID, int32, *metadata.Partition) bool { return true }
 func (p *Plan) DistrustISRsOf(selected func(topicID metadata.UUID, index int32, partition *metadata.Partition) bool) {
 	defer p.expect(distrusted(selected))()
 	p.distrustKept()
-	for topic := range p.image().AllTopics() {
+	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			if !selected(topic.ID, int32(index), partition) {
 				continue
@@ -114,7 +114,7 @@ func (p *Plan) DistrustISRsOf(selected func(topicID metadata.UUID, index int32, 
 			if next.Leader != metadata.NoLeader {
 				next.LastKnownLeader = next.Leader
 			} else if len(next.ELR) > 0 {
-				registered := slices.IndexFunc(next.ELR, func(node int32) bool { return p.image().Brokers[node] != nil })
+				registered := slices.IndexFunc(next.ELR, func(node int32) bool { return p.Image().Brokers[node] != nil })
 				next.LastKnownLeader = next.ELR[max(registered, 0)]
 			}
 			next.Leader, next.ISR, next.ELR = metadata.NoLeader, nil, nil
@@ -127,7 +127,7 @@ func (p *Plan) DistrustISRsOf(selected func(topicID metadata.UUID, index int32, 
 // Abandon unregisters a node whose disk is presumed lost. Unlike UnregisterBroker, it keeps the
 // node ID in the voter list, for the node's replacement.
 func (p *Plan) Abandon(id int32) {
-	if broker := p.image().Brokers[id]; broker != nil {
+	if broker := p.Image().Brokers[id]; broker != nil {
 		p.add(&metadata.RemoveBrokerRecord{ID: id, Epoch: broker.Epoch})
 		p.leave(id, departure{})
 	}

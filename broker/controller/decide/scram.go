@@ -61,7 +61,7 @@ func (p *Plan) AlterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 // already has an ID. The users are written in the same batch as the cluster ID, so the cluster
 // never exists without them.
 func (p *Plan) AddFirstUsers(users map[metadata.ScramUser]metadata.ScramCredential) {
-	if p.image().ClusterID != "" {
+	if p.Image().ClusterID != "" {
 		return
 	}
 	for _, user := range slices.SortedFunc(maps.Keys(users), metadata.CompareScramUsers) {
@@ -83,7 +83,7 @@ func (p *Plan) checkDeletion(want *kmsg.AlterUserSCRAMCredentialsRequestDeletion
 	if f := checkScramUser(want.Name, want.Mechanism); f != nil {
 		return f
 	}
-	if p.image().Credential(metadata.ScramUser{Name: want.Name, Mechanism: want.Mechanism}) == nil {
+	if p.Image().Credential(metadata.ScramUser{Name: want.Name, Mechanism: want.Mechanism}) == nil {
 		return failf(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 	}
 	return nil

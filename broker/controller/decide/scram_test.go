@@ -30,7 +30,7 @@ func TestScramCredentialMatchesRFCExample(t *testing.T) {
 			t.Fatalf("AlterUserSCRAMCredentials = %+v, want success", r)
 		}
 	})
-	got := w.image.Scram[metadata.ScramUser{Name: "user", Mechanism: metadata.ScramSHA256}]
+	got := w.image.Credential(metadata.ScramUser{Name: "user", Mechanism: metadata.ScramSHA256})
 	stored, server := "WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=", "wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU="
 	if text := base64.StdEncoding.EncodeToString(got.StoredKey); text != stored {
 		t.Errorf("stored key %s, want %s", text, stored)

@@ -29,7 +29,7 @@ func (p *Plan) lastInSync(topic *metadata.Topic, index int32, partition *metadat
 	if p.canCommit(topic, partition) {
 		return slices.Concat(partition.ISR, partition.ELR)
 	}
-	return without(partition.Replicas, p.image().StaleReplicas(topic.ID, index, partition.PartitionEpoch))
+	return without(partition.Replicas, p.Image().StaleReplicas(topic.ID, index, partition.PartitionEpoch))
 }
 
 // setPartition adds the records for a partition's next state and its stale replicas. lastInSync
@@ -44,8 +44,8 @@ func (p *Plan) setPartition(topic *metadata.Topic, index int32, next *metadata.P
 func (p *Plan) preserveLastInSync(resource metadata.ConfigResource) (record func()) {
 	var topics []*metadata.Topic
 	if resource == allBrokers {
-		topics = slices.Collect(p.image().AllTopics())
-	} else if topic := p.image().Topic(resource.Name); topic != nil && resource.Type == metadata.ResourceTopic {
+		topics = slices.Collect(p.Image().AllTopics())
+	} else if topic := p.Image().Topic(resource.Name); topic != nil && resource.Type == metadata.ResourceTopic {
 		topics = append(topics, topic)
 	}
 	before := map[*metadata.Partition][]int32{}
@@ -68,7 +68,7 @@ func (p *Plan) recordStale(topic *metadata.Topic, index int32, next *metadata.Pa
 	if !p.canCommit(topic, next) {
 		stale = without(next.Replicas, slices.Concat(lastInSync, next.ISR, next.ELR))
 	}
-	if record := p.image().StaleReplicasRecord(topic.ID, index, next.PartitionEpoch, stale); record != nil {
+	if record := p.Image().StaleReplicasRecord(topic.ID, index, next.PartitionEpoch, stale); record != nil {
 		p.add(record)
 	}
 }

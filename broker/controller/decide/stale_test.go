@@ -29,7 +29,7 @@ func newOutage(t *testing.T, minISR string) *outage {
 	return o
 }
 
-func (o *outage) topic() *metadata.Topic { return o.image.Topics["t"] }
+func (o *outage) topic() *metadata.Topic { return o.image.Topic("t") }
 
 func (o *outage) fence(nodes ...int32) {
 	for _, node := range nodes {

@@ -16,7 +16,7 @@ const manifestNameMax = 255
 // changeTier handles a TierRequest from a registered broker.
 func (p *Plan) changeTier(req *TierRequest) *TierResponse {
 	var f *failure
-	broker := p.image().Brokers[req.BrokerID]
+	broker := p.Image().Brokers[req.BrokerID]
 	switch code := checkEpoch(broker, req.BrokerEpoch); {
 	case code != nil:
 		f = failf(code, "node %d is not registered with epoch %d", req.BrokerID, req.BrokerEpoch)
@@ -36,7 +36,7 @@ func (p *Plan) changeTier(req *TierRequest) *TierResponse {
 // a leader epoch has ended, none of its manifests can be committed any more, which allows the next
 // leader to delete them.
 func (p *Plan) commitTier(sender *metadata.Broker, change metadata.TierChange) *failure {
-	topic := p.image().TopicByID(change.TopicID)
+	topic := p.Image().TopicByID(change.TopicID)
 	partition := topic.Partition(change.Index)
 	switch {
 	case partition == nil:
@@ -48,7 +48,7 @@ func (p *Plan) commitTier(sender *metadata.Broker, change metadata.TierChange) *
 	case !p.topicConfig(topic.Name).Tiered:
 		return failf(kerr.InvalidRequest, "%s is false for topic %s", config.RemoteStorage, topic.Name)
 	}
-	old := p.image().Tier(change.TopicID, change.Index)
+	old := p.Image().Tier(change.TopicID, change.Index)
 	next, ok := old.Apply(change)
 	switch {
 	case !ok:
@@ -70,7 +70,7 @@ func (p *Plan) commitTier(sender *metadata.Broker, change metadata.TierChange) *
 // checkUsesClusterStore rejects a broker that was restarted with another store than the others.
 // They could not read its uploads, and would still delete their local copies.
 func (p *Plan) checkUsesClusterStore(broker *metadata.Broker) *failure {
-	if store := broker.Store(); store == "" || store != p.image().Store() {
+	if store := broker.Store(); store == "" || store != p.Image().Store() {
 		return failf(kerr.InvalidConfig, "remote.log.storage.url of node %d differs from that of the other brokers", broker.ID)
 	}
 	return nil
@@ -78,7 +78,7 @@ func (p *Plan) checkUsesClusterStore(broker *metadata.Broker) *failure {
 
 // forgetTopic removes the tombstone of a topic whose objects the sender has purged.
 func (p *Plan) forgetTopic(sender *metadata.Broker, id metadata.UUID) *failure {
-	if p.image().DeletedTopic(id) == nil {
+	if p.Image().DeletedTopic(id) == nil {
 		return nil // a retry, or another node was faster
 	}
 	if f := p.checkUsesClusterStore(sender); f != nil {
@@ -91,7 +91,7 @@ func (p *Plan) forgetTopic(sender *metadata.Broker, id metadata.UUID) *failure {
 // confirmsTier reports whether a partition has tiered records, and each of its replicas would confirm
 // them as the leader. Brokers of earlier releases don't, so a reassignment must not wait for them.
 func (p *Plan) confirmsTier(topic *metadata.Topic, partition *metadata.Partition) bool {
-	image := p.image()
+	image := p.Image()
 	unable := func(node int32) bool {
 		return image.Brokers[node] != nil && !image.Brokers[node].Is(metadata.ConfirmsTier)
 	}
@@ -105,7 +105,7 @@ func isInternalTopic(name string) bool { return fixedPartitions[name] != "" }
 // stores are checked only when tiering is enabled, so that a misconfigured broker doesn't prevent
 // other changes to a tiered topic.
 func (p *Plan) checkTiering(topic string, next map[string]string) *failure {
-	layers, old := p.layers(), p.image().TopicConfig(topic)
+	layers, old := p.layers(), p.Image().TopicConfig(topic)
 	if layers.Topic(next).Tiered && !layers.Topic(old).Tiered {
 		if f := p.checkCanTier(topic); f != nil {
 			return f
@@ -121,7 +121,7 @@ func (p *Plan) checkTiering(topic string, next map[string]string) *failure {
 // nodes need no store.
 func (p *Plan) checkCanTier(topic string) *failure {
 	var with, without []int32
-	brokers := p.image().Brokers
+	brokers := p.Image().Brokers
 	for _, id := range slices.Sorted(maps.Keys(brokers)) {
 		if brokers[id].Store() != "" {
 			with = append(with, id)
@@ -168,7 +168,7 @@ func (p *Plan) tierByDefault(topic string, configs map[string]string) *failure {
 // accepted if tiering is enabled again.
 func (p *Plan) deactivateTiers(topic *metadata.Topic) {
 	for index := range int32(len(topic.Partitions)) {
-		p.add(&metadata.TierRecord{TopicID: topic.ID, Index: index, Tier: metadata.Tier{Version: p.image().Tier(topic.ID, index).Version + 1}})
+		p.add(&metadata.TierRecord{TopicID: topic.ID, Index: index, Tier: metadata.Tier{Version: p.Image().Tier(topic.ID, index).Version + 1}})
 	}
 }
 
@@ -177,17 +177,17 @@ func (p *Plan) deactivateTiers(topic *metadata.Topic) {
 // tiered but whose leaders may not have deleted its objects yet.
 func (p *Plan) removeTopic(topic *metadata.Topic, renaming bool) {
 	tombstone := metadata.DeletedTopic{
-		ID: topic.ID, Name: topic.Name, DeletedAtMs: p.settings.Now.UnixMilli(), Configs: maps.Clone(p.image().TopicConfig(topic.Name)),
+		ID: topic.ID, Name: topic.Name, DeletedAtMs: p.settings.Now.UnixMilli(), Configs: maps.Clone(p.Image().TopicConfig(topic.Name)),
 	}
 	hasObjects := p.topicConfig(topic.Name).Tiered
 	for index, partition := range topic.Partitions {
-		tier := p.image().Tier(topic.ID, int32(index))
+		tier := p.Image().Tier(topic.ID, int32(index))
 		hasObjects = hasObjects || tier != metadata.Tier{}
 		tombstone.Tiers = append(tombstone.Tiers, tier)
 		tombstone.ReplicationFactor = max(tombstone.ReplicationFactor, int16(len(partition.Replicas)-len(partition.Removing)))
 	}
 	p.keepTopic(topic, hasObjects, renaming)
-	for _, record := range p.image().RemoveStaleReplicas(topic.ID) {
+	for _, record := range p.Image().RemoveStaleReplicas(topic.ID) {
 		p.add(record)
 	}
 	p.add(&metadata.RemoveTopicRecord{ID: topic.ID})

@@ -97,7 +97,7 @@ func expectFailure(t *testing.T, action, got, want string) {
 
 // upload returns the request with which the leader of a topic's first partition commits a manifest.
 func (w *world) upload(topic, manifest string, end int64) *TierRequest {
-	id, partition := w.image.Topics[topic].ID, w.image.Topics[topic].Partitions[0]
+	id, partition := w.image.Topic(topic).ID, w.image.Topic(topic).Partitions[0]
 	version := w.image.Tier(id, 0).Version
 	return &TierRequest{BrokerID: partition.Leader, BrokerEpoch: w.image.Brokers[partition.Leader].Epoch, Commit: &metadata.TierChange{
 		TopicID: id, LeaderEpoch: partition.LeaderEpoch, Manifest: manifest, Predecessor: version, Version: version + 1, End: end, Bytes: 10 * end,
@@ -214,7 +214,7 @@ func TestOnlyTheCurrentLeaderExtendsTheCurrentManifest(t *testing.T) {
 func TestLeaderWithAnotherStoreCannotCommitManifests(t *testing.T) {
 	w := newTieredWorld(t)
 	w.createFrom(t, topicRequest("t", tiered))
-	w.restartWith(t, w.image.Topics["t"].Partitions[0].Leader, metadata.StoreMark("s3://typo"))
+	w.restartWith(t, w.image.Topic("t").Partitions[0].Leader, metadata.StoreMark("s3://typo"))
 	expectFailure(t, "a manifest", w.send(t, w.upload("t", "m", 100)), "remote.log.storage.url")
 	expectFailure(t, "only the start", w.send(t, w.upload("t", "", 0)), "")
 }
@@ -249,7 +249,8 @@ func TestDeletedTopicKeepsTombstoneUntilForgotten(t *testing.T) {
 	w.send(t, req)
 	id, before := req.Commit.TopicID, w.image
 	w.request(t, &kmsg.DeleteTopicsRequest{TopicNames: []string{"t", "no-manifest", "disabled", "plain"}})
-	for name, topic := range before.Topics {
+	for topic := range before.AllTopics() {
+		name := topic.Name
 		if got := w.image.DeletedTopic(topic.ID) != nil; got != (name != "plain") {
 			t.Errorf("topic %s has a tombstone: %t, want %t", name, got, !got)
 		}
@@ -301,7 +302,7 @@ func TestReassignmentOfATieredPartitionWaitsForTheLeader(t *testing.T) {
 		}
 		expectFailure(t, "creating the topic", w.createFrom(t, topicRequest("t", tiered)), "")
 		expectFailure(t, "uploading", w.send(t, w.upload("t", "first", 10)), "")
-		partition := func() *metadata.Partition { return w.image.Topics["t"].Partitions[0] }
+		partition := func() *metadata.Partition { return w.image.Topic("t").Partitions[0] }
 		old := partition().Leader
 		reassign := func(target []int32) {
 			req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -311,7 +312,7 @@ func TestReassignmentOfATieredPartitionWaitsForTheLeader(t *testing.T) {
 		proposeBoth := func() {
 			req := kmsg.NewPtrAlterPartitionRequest()
 			req.Version, req.BrokerID, req.BrokerEpoch = 2, old, w.image.Brokers[old].Epoch
-			req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: w.image.Topics["t"].ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{
+			req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: w.image.Topic("t").ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{
 				{LeaderEpoch: partition().LeaderEpoch, PartitionEpoch: partition().PartitionEpoch, NewISR: []int32{old, old%3 + 1}},
 			}}}
 			w.request(t, req)

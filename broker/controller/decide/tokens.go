@@ -27,7 +27,7 @@ func (p *Plan) CreateDelegationToken(req *kmsg.CreateDelegationTokenRequest) *km
 		resp.ErrorCode = kerr.InvalidRequest.Code
 		return resp
 	}
-	p.trace.observeToken(p.image(), t, false)
+	p.trace.observeToken(p.Image(), t, false)
 	p.add(record)
 	return resp
 }
@@ -52,17 +52,17 @@ func (p *Plan) changeToken(tags *kmsg.Tags, remove bool) int16 {
 	if !ok {
 		return kerr.InvalidRequest.Code
 	}
-	if _, exists := p.image().Token(t.ID); !exists {
+	if _, exists := p.Image().Token(t.ID); !exists {
 		return kerr.DelegationTokenNotFound.Code
 	}
-	p.trace.observeToken(p.image(), t, remove)
+	p.trace.observeToken(p.Image(), t, remove)
 	p.add(t.Record(remove))
 	return 0
 }
 
 // DropExpiredTokens removes the tokens that have expired.
 func (p *Plan) DropExpiredTokens(now time.Time) {
-	for _, t := range p.image().Tokens() {
+	for _, t := range p.Image().Tokens() {
 		if t.Expired(now) {
 			p.add(t.Record(true))
 		}

@@ -45,7 +45,7 @@ func (p *Plan) CreateTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsRes
 		switch {
 		case seen[want.Topic] > 1:
 			f = failf(kerr.InvalidRequest, "Duplicate topic name.")
-		case i >= resourcesPerRequestMax && p.image().Topic(want.Topic) == nil:
+		case i >= resourcesPerRequestMax && p.Image().Topic(want.Topic) == nil:
 			f = tooManyResources
 		case partitions > partitionsPerRequestMax: // don't place partitions that can't be created
 			f = tooManyPartitions
@@ -91,7 +91,7 @@ func (p *Plan) ordinaryTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *f
 	if f := checkTopicName(want.Topic); f != nil {
 		return nil, f
 	}
-	if p.image().Topic(want.Topic) != nil {
+	if p.Image().Topic(want.Topic) != nil {
 		return nil, failf(kerr.TopicAlreadyExists, "Topic '%s' already exists.", want.Topic)
 	}
 	if f := p.checkCollision(want.Topic); f != nil {
@@ -152,7 +152,7 @@ func checkTopicName(name string) *failure {
 // checkCollision rejects a name that differs from an existing topic's only in '.' and '_', because
 // their metric names would be the same.
 func (p *Plan) checkCollision(name string) *failure {
-	if other := p.image().CollidingTopic(name); other != nil {
+	if other := p.Image().CollidingTopic(name); other != nil {
 		return failf(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, other.Name)
 	}
 	return nil
@@ -175,7 +175,7 @@ func (p *Plan) automaticAssignments(want *kmsg.CreateTopicsRequestTopic) ([][]in
 	if count > partitionsPerRequestMax {
 		return nil, tooManyPartitions
 	}
-	return place(p.image(), int(count), int(factor), p.random)
+	return place(p.Image(), int(count), int(factor), p.random)
 }
 
 func (p *Plan) manualAssignments(want *kmsg.CreateTopicsRequestTopic) ([][]int32, *failure) {
@@ -210,7 +210,7 @@ func (p *Plan) checkReplicas(replicas []int32) *failure {
 		if slices.Contains(replicas[:i], node) {
 			return failf(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", node)
 		}
-		if broker := p.image().Brokers[node]; broker == nil || !broker.Serves() {
+		if broker := p.Image().Brokers[node]; broker == nil || !broker.Serves() {
 			return failf(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", node)
 		}
 	}
@@ -225,7 +225,7 @@ func (p *Plan) checkAssignment(index int32, replicas []int32, factor int) *failu
 	if len(replicas) != factor {
 		return failf(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).", len(replicas), factor)
 	}
-	if !slices.ContainsFunc(replicas, p.image().Active) {
+	if !slices.ContainsFunc(replicas, p.Image().Active) {
 		return failf(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", index)
 	}
 	return nil
@@ -235,7 +235,7 @@ func (p *Plan) create(topic *newTopic) metadata.UUID {
 	var id metadata.UUID
 	if topic.restored == nil {
 		id = p.newUUID()
-	} else if id = topic.restored.ID; p.image().TopicByID(id) != nil {
+	} else if id = topic.restored.ID; p.Image().TopicByID(id) != nil {
 		return id // a retry
 	}
 	p.add(&metadata.TopicRecord{ID: id, Name: topic.name})
@@ -254,7 +254,7 @@ func (p *Plan) create(topic *newTopic) metadata.UUID {
 // addPartitions creates partitions starting at index first. The active replicas form the ISR, and
 // the first of them is the leader.
 func (p *Plan) addPartitions(id metadata.UUID, first int32, assignments [][]int32) {
-	topic := p.image().TopicByID(id)
+	topic := p.Image().TopicByID(id)
 	if topic == nil {
 		return // its record has violated an invariant
 	}
@@ -262,7 +262,7 @@ func (p *Plan) addPartitions(id metadata.UUID, first int32, assignments [][]int3
 		partition := metadata.Partition{Replicas: slices.Clone(replicas), Leader: metadata.NoLeader, LastKnownLeader: metadata.NoLeader}
 		partition.LeaderEpoch = int32(aging.LeaderEpoch.First())
 		for _, node := range replicas {
-			if p.image().Active(node) {
+			if p.Image().Active(node) {
 				partition.ISR = append(partition.ISR, node)
 			}
 		}
@@ -313,7 +313,7 @@ var fixedPartitions = map[string]string{
 
 // increasePartitions adds at most allowance partitions, and subtracts them from it.
 func (p *Plan) increasePartitions(want *kmsg.CreatePartitionsRequestTopic, validateOnly bool, allowance *int32) *failure {
-	topic := p.image().Topic(want.Topic)
+	topic := p.Image().Topic(want.Topic)
 	if topic == nil {
 		return failf(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}
@@ -343,7 +343,7 @@ func (p *Plan) increasePartitions(want *kmsg.CreatePartitionsRequestTopic, valid
 		}
 	} else {
 		var f *failure
-		if assignments, f = place(p.image(), int(want.Count-have), factor, p.random); f != nil {
+		if assignments, f = place(p.Image(), int(want.Count-have), factor, p.random); f != nil {
 			return f
 		}
 	}

@@ -90,8 +90,8 @@ func TestCreateTopics(t *testing.T) {
 	req.ValidateOnly = false
 	var id metadata.UUID
 	w.decide(t, func(p *Plan) { id = p.CreateTopics(req).Topics[0].TopicID })
-	topic := w.image.TopicsByID[id]
-	if topic == nil || len(topic.Partitions) != 4 || w.image.Configs[metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}]["min.insync.replicas"] != "1" {
+	topic := w.image.TopicByID(id)
+	if topic == nil || len(topic.Partitions) != 4 || w.image.TopicConfig("t")["min.insync.replicas"] != "1" {
 		t.Fatalf("topic = %+v, want 4 partitions and its config", topic)
 	}
 	for i, p := range topic.Partitions {
@@ -123,7 +123,7 @@ func TestFencedNodesArePlacedLast(t *testing.T) {
 	w.up(t, 1, 2, 3)
 	w.decide(t, func(p *Plan) { p.Fence(2) })
 	w.decide(t, func(p *Plan) { p.CreateTopics(createRequest("t", 1, 3)) })
-	p := w.image.Topics["t"].Partitions[0]
+	p := w.image.Topic("t").Partitions[0]
 	if p.Replicas[2] != 2 || len(p.ISR) != 2 {
 		t.Errorf("replicas = %v, %s; want the fenced node last and outside the ISR", p.Replicas, describe(p))
 	}
@@ -172,7 +172,7 @@ func TestCreatePartitions(t *testing.T) {
 				}
 				return
 			}
-			if made := p.Image().Topics["t"].Partitions; got.ErrorCode != 0 || len(made) != int(c.count) || len(made[1].Replicas) != 2 {
+			if made := p.Image().Topic("t").Partitions; got.ErrorCode != 0 || len(made) != int(c.count) || len(made[1].Replicas) != 2 {
 				t.Errorf("result = %+v, want the requested partitions with two replicas each", got)
 			}
 		})
@@ -251,7 +251,7 @@ func TestAlterConfigsValidatesAndAppliesChanges(t *testing.T) {
 		if step.want != nil {
 			want = step.want.Code
 		}
-		has, ok := w.image.Configs[step.resource][step.key]
+		has, ok := w.image.Config(step.resource)[step.key]
 		if got != want || has != step.thenHas || ok == step.thenHasNot {
 			t.Errorf("step %+v: got error code %d, value %q, set %v", step, got, has, ok)
 		}
@@ -265,7 +265,7 @@ func TestAlterConfigsValidatesAndAppliesChanges(t *testing.T) {
 	rr.Configs = append(rr.Configs, kmsg.AlterConfigsRequestResourceConfig{Name: "flush.ms", Value: &value})
 	req.Resources = append(req.Resources, rr)
 	w.decide(t, func(p *Plan) { p.AlterConfigs(req) })
-	if got := w.image.Configs[topic]; len(got) != 2 || got["flush.ms"] != "5" || !isTopicPinned(w.image, "t") {
+	if got := w.image.Config(topic); len(got) != 2 || got["flush.ms"] != "5" || !isTopicPinned(w.image, "t") {
 		t.Errorf("got %v, want flush.ms=5 and the topic's pin", got)
 	}
 }
@@ -345,7 +345,7 @@ func TestPreviousIncarnationKeepsNodeInELR(t *testing.T) {
 		req.UnknownTags.Set(PreviousIncarnationsTag, tag)
 		p := NewPlan(w.image, w.settings, w.random)
 		p.RegisterBroker(req)
-		if partition := p.Image().Topics["t"].Partitions[0]; (len(partition.ELR) == 1) != known {
+		if partition := p.Image().Topic("t").Partitions[0]; (len(partition.ELR) == 1) != known {
 			t.Errorf("previous incarnation listed = %v: partition = %s, want an ELR only if it is listed", known, describe(partition))
 		}
 	}

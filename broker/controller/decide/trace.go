@@ -50,11 +50,11 @@ func (p *Plan) finishTrace(accepted bool) {
 }
 
 func (p *Plan) appendHistory(list []changes.Change) {
-	if p.image().Level() < metadata.Level45 {
+	if p.Image().Level() < metadata.Level45 {
 		return
 	}
 	for _, c := range list {
-		p.addAll(history.AppendRecords(p.image(), c))
+		p.addAll(history.AppendRecords(p.Image(), c))
 	}
 }
 

@@ -41,7 +41,7 @@ func TestTranscripts(t *testing.T) {
 				return ""
 			case "create":
 				w.createOn(t, d.CmdArgs[0].String(), numbers(t, d.CmdArgs[1].Vals)...)
-				return describe(w.image.Topics[d.CmdArgs[0].String()].Partition(0)) + "\n"
+				return describe(w.image.Topic(d.CmdArgs[0].String()).Partition(0)) + "\n"
 			}
 			var output string
 			delta := w.decide(t, func(p *Plan) { output = w.command(t, p, d) })

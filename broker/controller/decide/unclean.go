@@ -15,7 +15,7 @@ type UncleanElection struct {
 // UncleanElections returns those in the plan's batch.
 func (p *Plan) UncleanElections() []UncleanElection {
 	return slices.DeleteFunc(slices.Clone(p.unclean), func(e UncleanElection) bool {
-		partition := p.image().Topic(e.Topic).Partition(e.Partition)
+		partition := p.Image().Topic(e.Topic).Partition(e.Partition)
 		return p.violation != nil || partition == nil || partition.LeaderEpoch < e.LeaderEpoch
 	})
 }

@@ -25,8 +25,8 @@ func (p *Plan) SettleOneValues() {
 	if layers.Settled() {
 		return
 	}
-	for topic := range p.image().AllTopics() {
-		if _, own := p.image().TopicConfig(topic.Name)["min.insync.replicas"]; own {
+	for topic := range p.Image().AllTopics() {
+		if _, own := p.Image().TopicConfig(topic.Name)["min.insync.replicas"]; own {
 			continue
 		}
 		for index, partition := range topic.Partitions {
@@ -38,18 +38,18 @@ func (p *Plan) SettleOneValues() {
 		}
 	}
 	for _, resource := range p.nodesWithConfigs() {
-		next := maps.Clone(p.image().Config(resource))
+		next := maps.Clone(p.Image().Config(resource))
 		maps.DeleteFunc(next, func(key, _ string) bool { return config.IsOneValue(key) })
 		p.setConfigs(resource, next)
 	}
 	next := layers.OneValues()
-	maps.Copy(next, p.image().Config(everywhere))
+	maps.Copy(next, p.Image().Config(everywhere))
 	p.setConfigs(everywhere, next)
 }
 
 // nodesWithConfigs returns the brokers that have dynamic configs of their own.
 func (p *Plan) nodesWithConfigs() (nodes []metadata.ConfigResource) {
-	for resource := range p.image().ConfigsOfType(metadata.ResourceBroker) {
+	for resource := range p.Image().ConfigsOfType(metadata.ResourceBroker) {
 		if resource.Name != "" {
 			nodes = append(nodes, resource)
 		}
@@ -71,7 +71,7 @@ func (p *Plan) checkOneValues(resource metadata.ConfigResource, next map[string]
 		}
 		return nil
 	}
-	for _, key := range slices.Sorted(maps.Keys(p.image().Config(resource))) {
+	for _, key := range slices.Sorted(maps.Keys(p.Image().Config(resource))) {
 		if _, stays := next[key]; !stays && config.IsRequired(key) {
 			return failf(kerr.InvalidConfig, "%s affects durability and must keep a value for all brokers: set another value instead of removing it.", key)
 		}

@@ -85,18 +85,18 @@ func TestSettlingMinISRClearsUnreliableELRs(t *testing.T) {
 	w.decide(t, func(p *Plan) { p.Fence(3) })
 
 	w.decide(t, (*Plan).SettleOneValues)
-	if got := w.image.Configs[everyNode][minInsync]; got != "2" {
+	if got := w.image.Config(everyNode)[minInsync]; got != "2" {
 		t.Errorf("cluster-wide value = %q, want 2", got)
 	}
-	if got := w.image.Configs[metadata.ConfigResource{Type: metadata.ResourceBroker, Name: "1"}]; got != nil {
+	if got := w.image.Config(metadata.ConfigResource{Type: metadata.ResourceBroker, Name: "1"}); got != nil {
 		t.Errorf("configs of node 1 = %v, want none", got)
 	}
 	for topic, want := range map[string]int{"led": 0, "leaderless": 0, "last": 1, "own": 1} {
-		if p := w.image.Topics[topic].Partitions[0]; len(p.ELR) != want {
+		if p := w.image.Topic(topic).Partitions[0]; len(p.ELR) != want {
 			t.Errorf("%s: partition = %s, want %d ELR members", topic, describe(p), want)
 		}
 	}
-	if p := w.image.Topics["leaderless"].Partitions[0]; p.LastKnownLeader != 3 {
+	if p := w.image.Topic("leaderless").Partitions[0]; p.LastKnownLeader != 3 {
 		t.Errorf("partition = %s, want last known leader 3", describe(p))
 	}
 }

@@ -76,7 +76,7 @@ type electorate struct {
 }
 
 func (p *Plan) electorate() electorate {
-	e := electorate{members: p.settings.Members(), chosen: p.image().Voters}
+	e := electorate{members: p.settings.Members(), chosen: p.Image().Voters}
 	var designated []int32
 	for _, m := range e.members {
 		switch node := p.nodeWith(m.Directory); {
@@ -105,7 +105,7 @@ func (e *electorate) member(directory metadata.UUID) (m Member) {
 
 // nodeWith returns the node whose metadata directory has the given ID, or -1.
 func (p *Plan) nodeWith(directory metadata.UUID) int32 {
-	for id, broker := range p.image().Brokers {
+	for id, broker := range p.Image().Brokers {
 		if broker.DirectoryID == directory {
 			return id
 		}
@@ -134,7 +134,7 @@ func (p *Plan) addVoter(cluster *string, id int32, directory metadata.UUID) *fai
 	if slices.Contains(e.chosen, id) && slices.Contains(e.voting, id) {
 		return failf(kerr.DuplicateVoter, "The voter id for %s is already part of the set of voters %v.", voterKey(id, directory), e.chosen)
 	}
-	broker, member := p.image().Brokers[id], e.member(directory)
+	broker, member := p.Image().Brokers[id], e.member(directory)
 	switch {
 	case id < 0:
 		return failf(kerr.InvalidRequest, "Node %d is not a valid voter.", id)
@@ -177,7 +177,7 @@ func (p *Plan) removeVoter(cluster *string, id int32, directory metadata.UUID) *
 	left := slices.Clone(e.chosen)
 	// If the node has since registered with another directory, it stays in the voter list. Only the
 	// Raft member for its old directory is removed.
-	if owner >= 0 || p.image().Brokers[id] == nil {
+	if owner >= 0 || p.Image().Brokers[id] == nil {
 		left = slices.DeleteFunc(left, func(node int32) bool { return node == id })
 	}
 	switch {
@@ -200,15 +200,15 @@ func (p *Plan) checkChange(e *electorate, cluster *string, id int32, directory m
 	}
 	lacks, busy := p.requireLevel(metadata.Level43, "Changes of the metadata quorum's voters"), p.changeInProgress(e, id)
 	switch {
-	case cluster != nil && *cluster != p.image().ClusterID:
-		return failf(kerr.InconsistentClusterID, "The given id %q doesn't match the cluster id %q", *cluster, p.image().ClusterID)
+	case cluster != nil && *cluster != p.Image().ClusterID:
+		return failf(kerr.InconsistentClusterID, "The given id %q doesn't match the cluster id %q", *cluster, p.Image().ClusterID)
 	case directory == metadata.UUID{}:
 		return failf(kerr.InvalidRequest, "The request doesn't name a voter's directory.")
 	case lacks != nil:
 		return lacks
 	case busy >= 0:
 		return failf(kerr.RequestTimedOut, "Another voter change is in progress, for node %d.", busy)
-	case unknown > 0 && p.image().Voters == nil:
+	case unknown > 0 && p.Image().Voters == nil:
 		return failf(kerr.RequestTimedOut, "A voter has not registered yet.")
 	}
 	return nil
@@ -220,7 +220,7 @@ func (p *Plan) checkChange(e *electorate, cluster *string, id int32, directory m
 func (p *Plan) changeInProgress(e *electorate, except int32) int32 {
 	for _, id := range slices.Concat(e.chosen, e.voting) {
 		chosen, votes := slices.Contains(e.chosen, id), slices.Contains(e.voting, id)
-		if id != except && chosen != votes && (votes || p.image().Alive(id)) {
+		if id != except && chosen != votes && (votes || p.Image().Alive(id)) {
 			return id
 		}
 	}
@@ -230,10 +230,10 @@ func (p *Plan) changeInProgress(e *electorate, except int32) int32 {
 // chooseVoters stores the desired voter list.
 func (p *Plan) chooseVoters(nodes []int32) {
 	slices.Sort(nodes)
-	if nodes = slices.Compact(nodes); slices.Equal(nodes, p.image().Voters) {
+	if nodes = slices.Compact(nodes); slices.Equal(nodes, p.Image().Voters) {
 		return
 	}
-	if p.image().FeatureLevel(metadata.KRaftVersion) == 0 {
+	if p.Image().FeatureLevel(metadata.KRaftVersion) == 0 {
 		p.add(&metadata.FeatureRecord{Name: metadata.KRaftVersion, Level: 1})
 	}
 	p.add(&metadata.VotersRecord{Nodes: nodes})
@@ -242,7 +242,7 @@ func (p *Plan) chooseVoters(nodes []int32) {
 // forgetVoter removes an unregistered node from the desired voters, because another node may reuse
 // its ID.
 func (p *Plan) forgetVoter(id int32) {
-	voters := p.image().Voters
+	voters := p.Image().Voters
 	if at, votes := slices.BinarySearch(voters, id); votes && len(voters) > 1 {
 		p.chooseVoters(slices.Delete(slices.Clone(voters), at, at+1))
 	}

@@ -37,13 +37,13 @@ func TestStoredFormat(t *testing.T) {
 		{Type: 73}:                       {"last": "1", "bytes/74": "79", "node/2": "r"},
 		{Type: 74, Name: "000000000001"}: {"change": `{"id":1,"timeMs":0,"principal":"","action":"reset-offsets","kind":"","name":""}`},
 	}
-	if got := b.Image().Configs; !maps.EqualFunc(got, want, maps.Equal) {
+	if got := maps.Collect(b.Image().AllConfigs()); !maps.EqualFunc(got, want, maps.Equal) {
 		t.Errorf("stored %v, want %v", got, want)
 	}
 }
 
 func TestFrequentChangesDisplaceOnlyTheirOwnKind(t *testing.T) {
-	b := metadata.NewBuilder(metadata.NewIndexedImage())
+	b := metadata.NewBuilder(metadata.NewImage())
 	add(b, changes.Change{Action: changes.Delete})
 	for range 9 {
 		add(b, large)
@@ -78,7 +78,7 @@ func (c *silentController) Request(ctx context.Context, req kmsg.Request) (kmsg.
 func TestRecorderReportsAnOutageAndAddsNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		img := &metadata.Image{Features: map[string]int16{metadata.MetadataVersion: metadata.Level45}}
-		c := &silentController{Builder: metadata.NewBuilder(metadata.NewIndexedImage()), until: time.Now().Add(time.Minute)}
+		c := &silentController{Builder: metadata.NewBuilder(metadata.NewImage()), until: time.Now().Add(time.Minute)}
 		var senders sync.WaitGroup
 		r := &Recorder{
 			Controller: c, Logger: slog.New(slog.DiscardHandler), Image: func() *metadata.Image { return img },

@@ -145,7 +145,7 @@ func (m *Monitor) Run(ctx context.Context, onTick func(before, now *State)) {
 
 func (m *Monitor) tick(ctx context.Context) *State {
 	m.ticks++
-	standing, image := m.cfg.Controller.Standing(), m.cfg.Controller.Current()
+	standing, image := m.cfg.Controller.Standing(), m.cfg.Controller.Image()
 	s := &State{Demoted: standing.Verdicts.Demoted()}
 	m.tickDisks(s)
 	self := image.Brokers[m.cfg.NodeID]

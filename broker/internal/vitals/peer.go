@@ -106,7 +106,7 @@ func (m *Monitor) newLink(p *peer) *link.Link {
 func (m *Monitor) ping(p *peer, checkFenced bool, send func(kmsg.Request, kmsg.Response) error) (result pong) {
 	req, resp, sentAt := link.Ping(), kmsg.NewPtrApiVersionsResponse(), time.Now()
 	if p.identifies {
-		req.Version, req.ClusterID, req.NodeID = 5, &m.cfg.Controller.Current().ClusterID, p.id
+		req.Version, req.ClusterID, req.NodeID = 5, &m.cfg.Controller.Image().ClusterID, p.id
 	}
 	if err := send(req, resp); err != nil {
 		return pong{err: err}
@@ -121,7 +121,7 @@ func (m *Monitor) ping(p *peer, checkFenced bool, send func(kmsg.Request, kmsg.R
 	m.mu.Unlock()
 	result.throttledUntil = time.Now().Add(time.Duration(resp.ThrottleMillis) * time.Millisecond)
 
-	image, version := m.cfg.Controller.Current(), resp.FinalizedFeaturesEpoch
+	image, version := m.cfg.Controller.Image(), resp.FinalizedFeaturesEpoch
 	if !checkFenced || version <= int64(image.Version) {
 		return result
 	}

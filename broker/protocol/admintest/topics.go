@@ -51,13 +51,13 @@ func CreateTopic(ctx context.Context, client kmsg.Requestor, topic kmsg.CreateTo
 // Controller is a node's connection to the active controller, which does not serve Metadata requests.
 type Controller interface {
 	kmsg.Requestor
-	Current() *metadata.Image
+	Image() *metadata.Image
 }
 
 // CreateTopicOnController is like CreateTopic, but bypasses the broker's listeners.
 func CreateTopicOnController(ctx context.Context, controller Controller, topic kmsg.CreateTopicsRequestTopic) error {
 	return createTopic(ctx, controller, topic, func() (topicState, error) {
-		image := controller.Current()
+		image := controller.Image()
 		found := image.Topic(topic.Topic)
 		if found == nil {
 			return topicState{}, kerr.UnknownTopicOrPartition

@@ -15,7 +15,7 @@ var golden = map[string]string{
 }
 
 func TestStoredFormat(t *testing.T) {
-	topic, b := &metadata.Topic{ID: metadata.UUID{1}, Name: "t"}, metadata.NewBuilder(metadata.NewIndexedImage())
+	topic, b := &metadata.Topic{ID: metadata.UUID{1}, Name: "t"}, metadata.NewBuilder(metadata.NewImage())
 	apply := func(records ...metadata.Record) Topic {
 		for _, r := range records {
 			if r != nil && b.Apply(r) != nil {

@@ -10,6 +10,7 @@ import (
 	_ "odradek/broker/base/steady"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 )
 
 // world is a machine with its log.
@@ -29,7 +30,7 @@ func newWorld() *world {
 	for i := range topic.Partitions {
 		topic.Partitions[i] = &metadata.Partition{}
 	}
-	w.img.Topics["t"], w.img.TopicsByID[topic.ID] = topic, topic
+	metadatatest.SetTopic(w.img, topic)
 	w.machine = New(func() *metadata.Image { return w.img })
 	return w
 }

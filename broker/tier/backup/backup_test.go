@@ -110,7 +110,7 @@ func TestRotationKeepsManualAndCompleteBackups(t *testing.T) {
 func TestSecretsAreNotSaved(t *testing.T) {
 	const secretKey = "listener.name.public.plain.sasl.jaas.config"
 	cluster := metadata.ConfigResource{Type: metadata.ResourceBroker}
-	img, _, err := metadata.NewIndexedImage().Apply(metadata.Batch{Records: []metadata.Record{
+	img, _, err := metadata.NewImage().Apply(metadata.Batch{Records: []metadata.Record{
 		&metadata.ConfigRecord{Resource: cluster, Key: secretKey, Value: "hidden"},
 		&metadata.ConfigRecord{Resource: cluster, Key: config.PinnedNodes, Value: "hidden"},
 		&metadata.ConfigRecord{Resource: cluster, Key: "log.retention.ms", Value: "5"},
@@ -163,7 +163,7 @@ type fixedController struct {
 	img *metadata.Image
 }
 
-func (c fixedController) Current() *metadata.Image { return c.img }
+func (c fixedController) Image() *metadata.Image { return c.img }
 
 func TestLeaderWithAnotherStoreIsRecognized(t *testing.T) {
 	img := metadata.NewImage()

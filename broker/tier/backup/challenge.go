@@ -85,7 +85,7 @@ func (s *Service) object(ctx context.Context, challenge string) error {
 	if errors.Is(err, store.ErrNotFound) {
 		return nil
 	}
-	if err != nil || !mayUse(s.cfg.Controller.Current(), strings.Fields(string(content))) {
+	if err != nil || !mayUse(s.cfg.Controller.Image(), strings.Fields(string(content))) {
 		return err
 	}
 	s.cfg.Logger.Warn("objecting to `odradek backup remove`, which was started for this running cluster", "challenge", challenge)

@@ -96,7 +96,7 @@ func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, 
 
 // sharesStore reports false if a broker is known to have another store than this one.
 func (s *Service) sharesStore(node int32) bool {
-	brokers := s.cfg.Controller.Current().Brokers
+	brokers := s.cfg.Controller.Image().Brokers
 	own, other := brokers[s.cfg.NodeID], brokers[node]
 	return own == nil || other == nil || other.Store() == "" || own.Store() == other.Store()
 }

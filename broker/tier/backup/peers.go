@@ -52,7 +52,7 @@ func forLeaders[R interface{ failed() bool }](ctx context.Context, s *Service, k
 	results := map[partitionKey]R{}
 	var giveUp time.Time
 	for {
-		img := s.cfg.Controller.Current()
+		img := s.cfg.Controller.Image()
 		byLeader := map[int32][]partitionKey{}
 		for _, key := range keys {
 			if p := img.TopicByID(metadata.UUID(key.Topic)).Partition(key.Index); p == nil {
@@ -141,7 +141,7 @@ func decodeResult(resp kmsg.Response, result any) error {
 // withConn calls use with a connection to a broker. It cancels the call when that broker is fenced
 // or restarts, because the response may then never arrive.
 func (s *Service) withConn(ctx context.Context, node int32, use func(context.Context, *wire.Conn) error) error {
-	b := s.cfg.Controller.Current().Brokers[node]
+	b := s.cfg.Controller.Image().Brokers[node]
 	if b == nil {
 		return errFenced
 	}
@@ -151,7 +151,7 @@ func (s *Service) withConn(ctx context.Context, node int32, use func(context.Con
 	defer cancel(nil)
 	watcher.Go(func() {
 		for pause.For(ctx, retryPause) {
-			if img := s.cfg.Controller.Current(); !img.Alive(node) || img.Brokers[node].Epoch != b.Epoch {
+			if img := s.cfg.Controller.Image(); !img.Alive(node) || img.Brokers[node].Epoch != b.Epoch {
 				cancel(errFenced)
 			}
 		}

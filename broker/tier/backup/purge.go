@@ -42,7 +42,7 @@ const (
 // purgeExpired makes one attempt for each topic that is due, and returns an error for each topic
 // whose last attempt failed.
 func (p *purger) purgeExpired(ctx context.Context) (failures []error) {
-	img := p.cfg.Controller.Current()
+	img := p.cfg.Controller.Image()
 	topics := map[metadata.UUID]purge{}
 	for topic := range img.DeletedTopics() {
 		if time.Since(time.UnixMilli(topic.DeletedAtMs)) < p.cfg.Tiering.DeletedTopicRetention || kept.Find(img, topic.ID).IsKept() {

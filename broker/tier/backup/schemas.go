@@ -23,7 +23,7 @@ type schemaRecords struct {
 // addSchemas adds the schema registry's records to b, or those of the previous backup if they can't
 // be read.
 func (s *Service) addSchemas(ctx context.Context, b, previous *Backup) {
-	topic := s.cfg.Controller.Current().Topic(metadata.SchemasTopic)
+	topic := s.cfg.Controller.Image().Topic(metadata.SchemasTopic)
 	if topic == nil {
 		return
 	}

@@ -26,7 +26,7 @@ import (
 
 // Controller is the part of *controller.Controller that a Service uses.
 type Controller interface {
-	Current() *metadata.Image
+	Image() *metadata.Image
 	KnownClusterID() string
 	Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	ForgetDeletedTopic(ctx context.Context, id metadata.UUID) error
@@ -183,7 +183,7 @@ func (s *Service) repeat(ready <-chan struct{}, task func(context.Context)) {
 // isResponsible reports whether this is the live broker with the lowest ID that uses the cluster's
 // store.
 func (s *Service) isResponsible() bool {
-	img := s.cfg.Controller.Current()
+	img := s.cfg.Controller.Image()
 	clusterStore := img.Store()
 	eligible := func(id int32) bool {
 		return img.Alive(id) && clusterStore != "" && img.Brokers[id].Store() == clusterStore
@@ -233,7 +233,7 @@ func (s *Service) currentImage(ctx context.Context) (*metadata.Image, error) {
 	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	if seriesOf(s.cfg.Controller.Current()).ID == "" {
+	if seriesOf(s.cfg.Controller.Image()).ID == "" {
 		// Appending makes the first of several concurrent proposals win.
 		req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeBroker,
@@ -251,7 +251,7 @@ func (s *Service) currentImage(ctx context.Context) (*metadata.Image, error) {
 			return nil, fmt.Errorf("the controller, which may run an older release, rejected %s: %w", config.BackupSeries, err)
 		}
 	}
-	img := s.cfg.Controller.Current()
+	img := s.cfg.Controller.Image()
 	if seriesOf(img).ID == "" {
 		return nil, fmt.Errorf("%s was removed", config.BackupSeries)
 	}
@@ -309,7 +309,7 @@ func (s *Service) describe(ctx context.Context, _ struct{}) (Cluster, error) {
 	if _, err := s.cfg.Controller.Request(ctx, kmsg.NewPtrIncrementalAlterConfigsRequest()); err != nil {
 		return Cluster{}, fmt.Errorf("the cluster has no active controller: %w", kerr.RequestTimedOut)
 	}
-	img := s.cfg.Controller.Current()
+	img := s.cfg.Controller.Image()
 	c := Cluster{Series: seriesOf(img), StoreURL: s.cfg.Tiering.URL, TopicDefaults: topicDefaults(s.cfg.Layers(img))}
 	for t := range img.DeletedTopics() {
 		c.Deleted = append(c.Deleted, TopicID(t.ID))

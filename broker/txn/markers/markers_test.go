@@ -15,6 +15,7 @@ import (
 	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
+	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/txn"
 )
 
@@ -75,7 +76,7 @@ func (h *testNode) lead(leader int32) {
 		}
 		topic.Partitions = append(topic.Partitions, p)
 	}
-	img.Topics["t"], img.TopicsByID[topic.ID] = topic, topic
+	metadatatest.SetTopic(img, topic)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.image = img

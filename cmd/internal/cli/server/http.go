@@ -249,7 +249,7 @@ func (p *httpPort) join(b *broker.Broker) (leave func()) {
 		return end
 	}
 	r := registry.Open(web.ClientOptions(b.Membership()), int(p.settings.SchemaReplicationFactor), p.logger)
-	p.registry.Store(&rest.API{Registry: r, Record: b.Record, Logger: p.logger, Version: p.program.Version, ClusterID: func() string { return b.Controller().Current().ClusterID }})
+	p.registry.Store(&rest.API{Registry: r, Record: b.Record, Logger: p.logger, Version: p.program.Version, ClusterID: func() string { return b.Controller().Image().ClusterID }})
 	return func() {
 		end()
 		r.Close()

@@ -102,7 +102,7 @@ func (m *runningMirrors) start(b *broker.Broker, node int32, files []string, log
 	for _, file := range files {
 		running.Go(func() {
 			for pause.For(ctx, ownerCheckInterval) {
-				isOwner := ownsMirror(b.Controller().Current(), node, file)
+				isOwner := ownsMirror(b.Controller().Image(), node, file)
 				if m.setStarting(file, isOwner); !isOwner {
 					continue
 				}
@@ -168,7 +168,7 @@ func (m *runningMirrors) runWhileOwner(ctx context.Context, b *broker.Broker, no
 	watching.Go(func() { link.Monitor(ctx) })
 	watching.Go(func() {
 		for pause.For(ctx, ownerCheckInterval) {
-			if !ownsMirror(b.Controller().Current(), node, file) {
+			if !ownsMirror(b.Controller().Image(), node, file) {
 				cancel()
 			}
 		}

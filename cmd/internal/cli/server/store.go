@@ -48,7 +48,7 @@ func (s *objectStore) mayCreate(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	}
-	for _, tier := range s.broker.Controller().Current().AllTiers() {
+	for _, tier := range s.broker.Controller().Image().AllTiers() {
 		if !tier.Empty() {
 			return false
 		}
