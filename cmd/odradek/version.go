@@ -10,7 +10,7 @@ import (
 )
 
 // nextVersion is the release that this source leads to. The Makefile reads it too.
-const nextVersion = "0.8.0"
+const nextVersion = "0.9.0"
 
 // The Makefile sets these with linker flags in release builds, because Go's own build information
 // depends on how the source was checked out.

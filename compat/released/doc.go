@@ -10,6 +10,7 @@
 //	d28ddae3  5       the same, and a share group whose rejected records wait for their dead-letter topic
 //	f35f1b53  6       the same, and the history of changes, a protected topic, and a deleted topic that is kept
 //	e7b7b3a2  7       the same, and a checkpoint within an active segment, and a topic that `undo --replace` has renamed
+//	fbe21066  8       the same, and topic IDs in committed offsets, the neutral name of a renamed topic, and a recorded append
 //
 // Each release has a directory in testdata: clean.tar.zst has the files of a node that was stopped, killed.tar.zst of one that was
 // killed, and expected.zst has a line for everything that a client could read from them ([Print]). These files never change.

@@ -24,7 +24,7 @@ import (
 // This file writes and tests what format 3 stores in addition to format 2: an object store.
 
 // releasesWithStore lists the releases whose archives have an object store, in storeDir.
-var releasesWithStore = []string{"2eaa27a2", "302f8e01", "d28ddae3", "f35f1b53", "e7b7b3a2"}
+var releasesWithStore = []string{"2eaa27a2", "302f8e01", "d28ddae3", "f35f1b53", "e7b7b3a2", "fbe21066"}
 
 const (
 	storeDir    = "store"

@@ -18,7 +18,7 @@ import (
 // This file writes and tests what format 5 adds: records that wait for their dead letters.
 
 // releasesWithLetters lists the releases whose archives have waiting dead letters.
-var releasesWithLetters = []string{"d28ddae3", "f35f1b53", "e7b7b3a2"}
+var releasesWithLetters = []string{"d28ddae3", "f35f1b53", "e7b7b3a2", "fbe21066"}
 
 const (
 	jobsTopic   = "jobs"

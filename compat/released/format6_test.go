@@ -19,7 +19,7 @@ import (
 // deleted topic that is kept.
 
 // releasesWithHistory lists the releases whose archives have them.
-var releasesWithHistory = []string{"f35f1b53", "e7b7b3a2"}
+var releasesWithHistory = []string{"f35f1b53", "e7b7b3a2", "fbe21066"}
 
 const (
 	keptTopic      = "kept"

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,7 +21,7 @@ import (
 // that was renamed because a restored topic got its name back.
 
 // releasesWithCheckpoints lists the releases whose archives have them.
-var releasesWithCheckpoints = []string{"e7b7b3a2"}
+var releasesWithCheckpoints = []string{"e7b7b3a2", "fbe21066"}
 
 const (
 	checkpointedTopic = "checkpointed"
@@ -34,13 +33,8 @@ func fillFormat7(ctx context.Context, t *testing.T, address, dir string) {
 	cl, err := client(address, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	testutil.Must(t, err)
 	defer cl.Close()
-	admin := kadm.NewClient(cl)
-	create := func(topic string) {
-		_, err := admin.CreateTopic(ctx, 2, 1, map[string]*string{"retention.ms": value("-1")}, topic)
-		testutil.Must(t, err)
-	}
 
-	create(checkpointedTopic)
+	createWithoutRetention(ctx, t, cl, checkpointedTopic)
 	for i := 0; !hasActiveCheckpoint(dir); i++ {
 		record := &kgo.Record{Topic: checkpointedTopic, Timestamp: timestamp(i), Value: bytes.Repeat([]byte{' ', byte('a' + i%26)}, 250_000)}
 		testutil.Must(t, cl.ProduceSync(ctx, record).FirstErr())
@@ -48,17 +42,41 @@ func fillFormat7(ctx context.Context, t *testing.T, address, dir string) {
 	}
 	testutil.Must(t, write(ctx, address, checkpointedTopic, "after the checkpoint", 10))
 
-	create(replacedTopic)
-	testutil.Must(t, write(ctx, address, replacedTopic, "before the deletion", 15))
-	_, err = admin.DeleteTopic(ctx, replacedTopic)
+	replace(ctx, t, cl, address, replacedTopic)
+}
+
+func createWithoutRetention(ctx context.Context, t *testing.T, cl *kgo.Client, topic string) {
+	t.Helper()
+	_, err := kadm.NewClient(cl).CreateTopic(ctx, 2, 1, map[string]*string{"retention.ms": value("-1")}, topic)
 	testutil.Must(t, err)
-	create(replacedTopic)
-	testutil.Must(t, write(ctx, address, replacedTopic, "after the deletion", 5))
-	history, err := changes.Read(ctx, cl, changes.Query{Name: replacedTopic, Limit: 10})
+}
+
+// replace creates a topic, deletes it, creates it again, and gives the first one its name back.
+func replace(ctx context.Context, t *testing.T, cl *kgo.Client, address, topic string) {
+	t.Helper()
+	createWithoutRetention(ctx, t, cl, topic)
+	testutil.Must(t, write(ctx, address, topic, "before the deletion", 15))
+	_, err := kadm.NewClient(cl).DeleteTopic(ctx, topic)
+	testutil.Must(t, err)
+	createWithoutRetention(ctx, t, cl, topic)
+	testutil.Must(t, write(ctx, address, topic, "after the deletion", 5))
+	history, err := changes.Read(ctx, cl, changes.Query{Name: topic, Limit: 10})
 	testutil.Must(t, err)
 	deletion := history.Changes[slices.IndexFunc(history.Changes, func(c changes.Change) bool { return c.Action == changes.Delete })]
-	_, err = changes.CallAny[any](ctx, cl, changes.OpReplace, changes.Target{TopicID: deletion.TopicID, Name: replacedTopic})
+	_, err = changes.CallAny[any](ctx, cl, changes.OpReplace, changes.Target{TopicID: deletion.TopicID, Name: topic})
 	testutil.Must(t, err)
+}
+
+// renamedFrom returns the existing topic that has ceded a name.
+func renamedFrom(ctx context.Context, t *testing.T, cl *kgo.Client, name string) changes.KeptTopic {
+	t.Helper()
+	topics, err := changes.CallAny[[]changes.KeptTopic](ctx, cl, changes.OpKept, changes.KeptQuery{Live: true})
+	testutil.Must(t, err)
+	i := slices.IndexFunc(topics, func(topic changes.KeptTopic) bool { return topic.DisplacedFrom == name && topic.LiveAs != "" })
+	if i < 0 {
+		t.Fatalf("the kept topics are %+v, want one that was renamed from %s", topics, name)
+	}
+	return topics[i]
 }
 
 // hasActiveCheckpoint reports whether the recovery point of the checkpointed topic is within its only segment.
@@ -88,7 +106,7 @@ func TestDataOfReleasesHasCheckpointAndRenamedTopic(t *testing.T) {
 			topics, err := kadm.NewClient(cl).ListTopics(ctx)
 			testutil.Must(t, err)
 			names := topics.Names()
-			i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, replacedTopic+"-replaced-") })
+			i := slices.Index(names, renamedFrom(ctx, t, cl, replacedTopic).LiveAs)
 			if i < 0 {
 				t.Fatalf("the topics are %v, want one that was renamed", names)
 			}

@@ -25,7 +25,7 @@ import (
 )
 
 // releases lists the releases that have data in testdata. The package comment describes them.
-var releases = []string{"061cb47", "bb256b8", "2eaa27a2", "302f8e01", "d28ddae3", "f35f1b53", "e7b7b3a2"}
+var releases = []string{"061cb47", "bb256b8", "2eaa27a2", "302f8e01", "d28ddae3", "f35f1b53", "e7b7b3a2", "fbe21066"}
 
 var storeAs = flag.String("store", "", "write test data to testdata under this release name")
 
@@ -212,6 +212,7 @@ func TestStore(t *testing.T) {
 	fillFormat5(ctx, t, address) // before the backup, which includes the share group
 	fillFormat6(ctx, t, address)
 	fillFormat7(ctx, t, address, dir)
+	fillFormat8(ctx, t, address)
 	fillFormat3(ctx, t, address, dir)
 	lines := contents(t, address)
 	compress(t, filepath.Join(to, "expected.zst"), func(w io.Writer) error {
