@@ -331,6 +331,9 @@ func (a *active) handle(plan *decide.Plan, req kmsg.Request, now time.Time) kmsg
 	if describe, ok := req.(*kmsg.DescribeQuorumRequest); ok {
 		return describeQuorum(describe, a.c.quorum(a.sessions.nodes, now))
 	}
+	if rejection := a.c.rejectObsolete(plan.Image(), req); rejection != nil {
+		return rejection
+	}
 	resp, err := plan.Decide(req)
 	a.c.logViolation(err)
 	switch typed := resp.(type) {

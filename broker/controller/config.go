@@ -96,6 +96,9 @@ type Config struct {
 	// The process can't remain a member of the quorum after that, and should exit. The default
 	// panics.
 	OnFailure func(error)
+
+	// release lets tests run nodes of other releases. Zero selects metadata.CurrentRelease.
+	release metadata.Release
 }
 
 func (c Config) withDefaults() Config {

@@ -81,6 +81,7 @@ type Controller struct {
 	memberHistory  memberHistory
 	health         *ownHealth
 	lease          lease
+	upgrade        upgradeGuard // only the session's goroutine uses its state
 
 	closing          chan struct{}
 	closeOnce        sync.Once

@@ -112,6 +112,10 @@
 //   - Generations. A recovered quorum starts a new range of Raft terms, which old voters can't
 //     enter (generation.go).
 //
+// # Upgrades
+//
+// Only consecutive releases run together. upgrade.go keeps the processes of other releases apart.
+//
 // # Images
 //
 // Each batch produces an immutable image and a delta that lists what changed. Images consist of

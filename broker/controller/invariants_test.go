@@ -39,7 +39,7 @@ func TestViolatingDecisionIsRejectedAndControllerContinues(t *testing.T) {
 		req := kmsg.NewPtrBrokerRegistrationRequest()
 		req.BrokerID, req.IncarnationID, req.LogDirs = last.ID, metadata.UUID{1}, [][16]byte{last.DirectoryID}
 		req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: decide.ControllerListener, Host: "node9", Port: 9093}}
-		for _, f := range metadata.SupportedFeatures() {
+		for _, f := range append(metadata.SupportedFeatures(), metadata.CurrentRelease.Range()) {
 			req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 		}
 		strict.Expect(t, "controller/registration")

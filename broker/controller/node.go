@@ -86,7 +86,8 @@ func (c *Controller) register(ctx context.Context) bool {
 				c.cfg.NodeID, c.KnownClusterID(), c.identity.File, err))
 			return false
 		case kerr.InvalidRegistration:
-			c.fail(fmt.Errorf("registration of node %d refused: check that no other node has this node.id or a copy of the data directory (%s): %w", c.cfg.NodeID, c.identity.File, err))
+			c.fail(fmt.Errorf("registration of node %d refused: check that no other node has this node.id or a copy of the data directory (%s), "+
+				"and that the active controller has not logged this node's release as too old: %w", c.cfg.NodeID, c.identity.File, err))
 			return false
 		default:
 			if c.stopIfTaken(&conflict, registered) {
@@ -149,7 +150,7 @@ func (c *Controller) registration() *kmsg.BrokerRegistrationRequest {
 	controller.Name = decide.ControllerListener
 	controller.Host, controller.Port = splitAddress(c.listener.Advertised)
 	req.Listeners = append(req.Listeners, client, controller)
-	features := metadata.SupportedFeatures()
+	features := append(metadata.SupportedFeatures(), c.upgrade.release.Range())
 	for _, e := range c.cfg.Endpoints {
 		features = append(features, e.Range())
 	}
@@ -240,7 +241,11 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 				return true
 			}
 		}
-		wantFence := !logsOpen || !c.isRegisteredIn(image)
+		if err := c.checkCurrentPeers(ctx, image); err != nil {
+			c.fail(err)
+			return true
+		}
+		wantFence := !logsOpen || !c.isRegisteredIn(image) || !c.upgrade.admitted
 		sentAt := time.Now()
 		resp, version, err := c.heartbeat(ctx, image, wantFence, false)
 		if err != nil {

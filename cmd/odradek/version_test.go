@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"odradek/broker/metadata"
 )
 
 func TestVersion(t *testing.T) {
@@ -15,6 +17,13 @@ func TestVersion(t *testing.T) {
 	b := buildInfo{version: "1.2.3", commit: "c0ffee", modified: true}
 	if got := b.String(); !strings.HasPrefix(got, "1.2.3 (commit c0ffee with changes, go") {
 		t.Errorf("got %q, want the prefix %q", got, "1.2.3 (commit c0ffee with changes, go")
+	}
+}
+
+// Nodes would otherwise accept the processes of a release that is two steps behind.
+func TestNodesRegisterWithTheReleaseOfNextVersion(t *testing.T) {
+	if release := metadata.CurrentRelease.String(); !strings.HasPrefix(nextVersion, strings.TrimSuffix(release, "0")) {
+		t.Errorf("metadata.CurrentRelease is %s, want the release of nextVersion, %s", release, nextVersion)
 	}
 }
 
