@@ -85,20 +85,20 @@ func TestMakeTargetsExist(t *testing.T) {
 	}
 }
 
-// TestManualNamesReleasesByVersion checks that only the table in upgrading.md has the commits of
+// TestManualNamesReleasesByVersion checks that only the table in CHANGELOG.md has the commits of
 // the releases.
 func TestManualNamesReleasesByVersion(t *testing.T) {
 	all := pages(t)
-	releases := releaseRow.FindAllStringSubmatch(all["../../docs/upgrading.md"], -1)
+	releases := releaseRow.FindAllStringSubmatch(all["../../CHANGELOG.md"], -1)
 	if len(releases) == 0 {
-		t.Fatal("docs/upgrading.md has no table of releases")
+		t.Fatal("CHANGELOG.md has no table of releases")
 	}
 	for path, text := range all {
 		if !strings.HasPrefix(path, "../../docs/") && path != "../../README.md" {
 			continue
 		}
 		for _, release := range releases {
-			if strings.Contains(strings.Replace(text, release[0], "", 1), release[2]) {
+			if strings.Contains(text, release[2]) {
 				t.Errorf("%s names the commit %s, want the version %s", path, release[2], release[1])
 			}
 		}
