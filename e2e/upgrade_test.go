@@ -7,10 +7,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,30 +30,38 @@ import (
 
 // The commits of the releases from which clusters are upgraded.
 const (
-	oldestRelease = "061cb47" // supports only metadata.version 4.2
-	latestRelease = "e7b7b3a2"
+	oldestRelease   = "061cb47" // supports only metadata.version 4.2
+	previousRelease = "fbe21066"
 )
 
-var allReleases = flag.Bool("all-releases", false, "upgrade from every release, not only from the latest")
+// obsoleteReleases are the releases that can't run together with the current build.
+var obsoleteReleases = []string{"e7b7b3a2", "f35f1b53", "d28ddae3", "302f8e01", "2eaa27a2", "bb256b8", oldestRelease}
+
+var allReleases = flag.Bool("all-releases", false, "upgrade from every release, not only from the previous one")
+
+// upgradeAdvice is part of the messages that name the ways to upgrade from an obsolete release.
+const upgradeAdvice = "upgrade in steps"
 
 // loadTopic is the topic that is under load while nodes are upgraded and downgraded.
 const loadTopic = "load"
 
-// TestRollingUpgrade takes a cluster of a release to the current build and back, one node at a
-// time and under load. The data that clients see must stay the same.
+// TestRollingUpgrade takes a cluster of the previous release to the current build and back, one node
+// at a time and under load. From an earlier release that must be rejected, and an upgrade with all
+// nodes stopped must work. The data that clients see must stay the same.
 func TestRollingUpgrade(t *testing.T) {
-	releases := []string{latestRelease}
+	t.Run(previousRelease, rollingUpgrade)
 	if *allReleases {
-		releases = append(releases, "f35f1b53", "d28ddae3", "302f8e01", "2eaa27a2", "bb256b8", oldestRelease)
-	}
-	for _, release := range releases {
-		t.Run(release, func(t *testing.T) { rollingUpgrade(t, release) })
+		for _, release := range obsoleteReleases {
+			t.Run(release, func(t *testing.T) { stoppedUpgrade(t, release) })
+		}
 	}
 }
 
-func rollingUpgrade(t *testing.T, release string) {
-	old := buildRelease(t, release)
-	c := &mixedCluster{dir: t.TempDir(), port: ports.Block(t), oldHasACLs: release != oldestRelease}
+// startRelease starts a cluster of a release and fills it. It also returns the release's program.
+func startRelease(t *testing.T, release string) (c *mixedCluster, old string) {
+	t.Helper()
+	old = buildRelease(t, release)
+	c = &mixedCluster{dir: t.TempDir(), port: ports.Block(t), oldHasACLs: release != oldestRelease}
 	t.Cleanup(func() { c.stopAll(t) })
 	for id := 1; id <= clusterNodes; id++ {
 		c.start(t, id, old)
@@ -62,17 +70,19 @@ func rollingUpgrade(t *testing.T, release string) {
 	if err := released.Fill(t.Context(), c.address(1)); err != nil {
 		t.Fatal(err)
 	}
+	return c, old
+}
+
+func rollingUpgrade(t *testing.T) {
+	c, old := startRelease(t, previousRelease)
 	before := c.contents(t)
 	load := startLoad(t, loadTopic, c.options())
 
 	c.roll(t, program)
 	compareContents(t, "after the upgrade", c.contents(t), before)
 	c.useFeatures(t)
-	switch err := c.addACL(t); {
-	case c.oldHasACLs && err != nil:
+	if err := c.addACL(t); err != nil {
 		t.Errorf("creating an ACL after the upgrade failed: %v", err)
-	case !c.oldHasACLs && (!errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "odradek cluster upgrade finalize")):
-		t.Errorf("creating an ACL before the upgrade is finalized returned %v, want UNSUPPORTED_VERSION with the command that finalizes", err)
 	}
 	before = c.contents(t)
 
@@ -82,23 +92,56 @@ func rollingUpgrade(t *testing.T, release string) {
 
 	c.roll(t, program)
 	compareContents(t, "after the second upgrade", c.contents(t), before)
-	if release == oldestRelease {
-		c.finalize(t, old)
-	}
 	load.check(t)
 	load.finish(t)
 }
 
-// finalize raises metadata.version, which enables ACLs and locks out the old build.
-func (c *mixedCluster) finalize(t *testing.T, old string) {
+func stoppedUpgrade(t *testing.T, release string) {
+	c, old := startRelease(t, release)
+	before := c.contents(t)
+
+	c.checkRejected(t, 1, program, old)
+	if !c.logged(1, upgradeAdvice) {
+		t.Error("the current build exited among running old nodes, but did not name the ways to upgrade")
+	}
+	compareContents(t, "after the rejected upgrade", withoutLag(c.contents(t)), withoutLag(before))
+
+	// Node 3 returns last, so the others must start despite its stale registration.
+	c.kill(3)
+	c.stop(t, 1)
+	c.kill(2)
+	c.start(t, 1, program)
+	c.start(t, 2, program)
+	c.awaitServing(t, 1, 2)
+	c.start(t, 3, program)
+	c.awaitHealthy(t)
+	compareContents(t, "after the upgrade", c.contents(t), before)
+	c.useFeatures(t)
+	before = c.contents(t)
+
+	c.checkRejected(t, 3, old, program)
+	if !c.logged(1, "node rejected: its release") && !c.logged(2, "node rejected: its release") {
+		t.Error("an old node exited, but the active controller did not log the reason")
+	}
+	compareContents(t, "after the rejected downgrade", withoutLag(c.contents(t)), withoutLag(before))
+
+	if release == oldestRelease {
+		c.finalize(t)
+	}
+	if err := c.addACL(t); err != nil {
+		t.Errorf("creating an ACL after the upgrade failed: %v", err)
+	}
+}
+
+// finalize raises metadata.version from 4.2, which enables ACLs.
+func (c *mixedCluster) finalize(t *testing.T) {
 	t.Helper()
+	if err := c.addACL(t); !errors.Is(err, kerr.UnsupportedVersion) || !strings.Contains(err.Error(), "odradek cluster upgrade finalize") {
+		t.Errorf("creating an ACL before the upgrade is finalized returned %v, want UNSUPPORTED_VERSION with the command that finalizes", err)
+	}
 	if out, err := exec.Command(program, "cluster", "upgrade", "finalize", "--bootstrap-server", c.address(1)).CombinedOutput(); err != nil {
 		t.Fatalf("cluster upgrade finalize: %v: %s", err, out)
 	}
-	if err := c.addACL(t); err != nil {
-		t.Errorf("creating an ACL after the upgrade was finalized: %v", err)
-	}
-	c.checkDowngradeRejected(t, 3, old)
 }
 
 // buildRelease builds a release from the repository's history, with the version of hashicorp/raft
@@ -180,6 +223,16 @@ func (c *mixedCluster) stop(t *testing.T, id int) {
 	}
 }
 
+func (c *mixedCluster) kill(id int) {
+	_ = c.nodes[id].process.Process.Kill() // it may have exited already
+	<-c.nodes[id].exited
+}
+
+func (c *mixedCluster) logged(id int, text string) bool {
+	log, err := os.ReadFile(c.logFile(id))
+	return err == nil && strings.Contains(string(log), text)
+}
+
 func (c *mixedCluster) stopAll(t *testing.T) {
 	for id, n := range c.nodes {
 		if n != nil {
@@ -243,6 +296,22 @@ func (c *mixedCluster) awaitHealthy(t *testing.T) {
 	})
 }
 
+// awaitServing waits until exactly the given nodes are serving.
+func (c *mixedCluster) awaitServing(t *testing.T, ids ...int32) {
+	t.Helper()
+	cl := c.client(t)
+	defer cl.Close()
+	testutil.RetryWithin(t, eventTimeout, fmt.Sprintf("the nodes %v to serve", ids), func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		brokers, err := kadm.NewClient(cl).ListBrokers(ctx)
+		if err == nil && !slices.Equal(brokers.NodeIDs(), ids) {
+			err = fmt.Errorf("the nodes %v are serving", brokers.NodeIDs())
+		}
+		return err
+	})
+}
+
 func checkHealth(all kadm.Metadata) (problem error) {
 	if len(all.Brokers) < clusterNodes {
 		return fmt.Errorf("only %d nodes are serving", len(all.Brokers))
@@ -265,11 +334,22 @@ func (c *mixedCluster) contents(t *testing.T) []string {
 	return slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, strconv.Quote(loadTopic)) })
 }
 
+var shareLag = regexp.MustCompile(`"Lag":-?\d+,`)
+
+// withoutLag removes the lag of share groups from contents. It is not stored, and a coordinator may
+// report it as unknown just after the partition's leader has restarted.
+func withoutLag(contents []string) (lines []string) {
+	for _, line := range contents {
+		lines = append(lines, shareLag.ReplaceAllString(line, ""))
+	}
+	return lines
+}
+
 func compareContents(t *testing.T, when string, got, want []string) {
 	t.Helper()
 	for _, line := range want {
-		if _, found := slices.BinarySearch(got, line); !found {
-			t.Errorf("%s, this line is missing: %.300s", when, line)
+		if at, found := slices.BinarySearch(got, line); !found {
+			t.Errorf("%s, this line is missing: %.1000s\nthe nearest lines are: %.1000s", when, line, got[max(at-1, 0):min(at+1, len(got))])
 			return
 		}
 	}
@@ -330,30 +410,20 @@ func (c *mixedCluster) addACL(t *testing.T) error {
 	return nil
 }
 
-// checkDowngradeRejected starts a node with the old build. The node must not serve, and either it
-// or the controller must log the reason. The node is then restarted with the current build.
-func (c *mixedCluster) checkDowngradeRejected(t *testing.T, id int, old string) {
+// checkRejected restarts a node with a build that can't run with the other nodes. The node must exit
+// with an error, and must then start again with the build of the others.
+func (c *mixedCluster) checkRejected(t *testing.T, id int, rejected, others string) {
 	t.Helper()
 	c.stop(t, id)
-	c.start(t, id, old)
-	logged := func(id int, text string) bool {
-		log, err := os.ReadFile(c.logFile(id))
-		return err == nil && strings.Contains(string(log), text)
+	c.start(t, id, rejected)
+	select {
+	case <-c.nodes[id].exited:
+	case <-time.After(eventTimeout):
+		t.Fatalf("node %d is still running %s, want it to exit", id, rejected)
 	}
-	testutil.EventuallyWithin(t, eventTimeout, fmt.Sprintf("a log to explain why node %d cannot be downgraded", id), func() bool {
-		return logged(id, "this data directory does not belong here") || logged(id, "written by an unknown version") ||
-			logged(1, "node refused: its release") || logged(2, "node refused: its release")
-	})
-	if conn, err := net.Dial("tcp", c.address(id)); err == nil {
-		conn.Close()
-		cl := c.client(t)
-		brokers, err := kadm.NewClient(cl).ListBrokers(t.Context())
-		cl.Close()
-		if err != nil || len(brokers) != clusterNodes-1 {
-			t.Errorf("%d nodes are serving, want all but the downgraded one; error: %v", len(brokers), err)
-		}
+	if c.nodes[id].process.ProcessState.Success() {
+		t.Errorf("node %d exited with code 0, want a failure", id)
 	}
-	c.stop(t, id)
-	c.start(t, id, program)
+	c.start(t, id, others)
 	c.awaitHealthy(t)
 }
