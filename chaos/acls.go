@@ -78,9 +78,6 @@ func (p *Plan) checkRights() error {
 			return fmt.Errorf("rights[%d]: %w", i, err)
 		}
 	}
-	if len(p.Rights) > 0 && p.Schedule.has(OldVersion) {
-		return fmt.Errorf("rights cannot be combined with %s, because the older broker has no ACLs", OldVersion)
-	}
 	return nil
 }
 

@@ -36,7 +36,6 @@ func TestInvalidACLChangesAreRejected(t *testing.T) {
 		"operation": func(p *Plan) { p.Rights[0].ACL.Operation = "fly" },
 		"topic":     func(p *Plan) { p.Rights[0].ACL.Topic = "" },
 		"too many":  func(p *Plan) { p.Rights = make([]RightsChange, rightsMax+1) },
-		"old":       func(p *Plan) { p.Schedule = Schedule{{At: p.Phases.Calm, Kind: OldVersion, Target: Node(1)}} },
 	} {
 		p := Draw(1)
 		p.Rights = []RightsChange{{At: p.Phases.Calm, ACL: ACL{Operation: "read", Topic: "t0"}}}

@@ -41,8 +41,8 @@ func (p *Plan) checkAge() error {
 		return fmt.Errorf("cluster.age: offsets_retention must be between 0 and %s, got %s", runMax, a.OffsetsRetention)
 	case a.OffsetsRetention > 0 && (len(p.GroupNames())+len(p.Copiers) > 0 || p.App != nil):
 		return errors.New("cluster.age: offsets_retention cannot be combined with groups, keepers, copiers or an app")
-	case p.Tenant != nil || p.Schedule.has(OldVersion):
-		return errors.New("cluster.age cannot be combined with a tenant or old versions")
+	case p.Tenant != nil:
+		return errors.New("cluster.age cannot be combined with a tenant")
 	}
 	return nil
 }

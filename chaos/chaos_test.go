@@ -366,13 +366,10 @@ func TestKindTableIsComplete(t *testing.T) {
 func TestWithVersionsUpgradesAndDowngrades(t *testing.T) {
 	back := 0
 	for seed := range uint64(100) {
-		before := DrawForOlder(seed, RunDefault)
+		before := DrawUnfocused(seed, RunDefault)
 		p := WithVersions(before)
 		if err := p.Validate(); err != nil {
 			t.Fatal(err)
-		}
-		if p.Cluster.ClientListener || p.Cluster.Mechanism != "" || len(p.Rights) > 0 {
-			t.Fatalf("seed %d uses a feature that the older build lacks", seed)
 		}
 		added := p.Schedule[len(before.Schedule):]
 		if slices.ContainsFunc(added, func(f Fault) bool { return f.Kind != OldVersion }) {

@@ -38,7 +38,7 @@ func (p *Plan) checkDecay() error {
 	}
 	for _, f := range p.Schedule {
 		// An index can only be rebuilt from intact batches, so the two kinds exclude each other.
-		if kind == DecayActive && f.Kind == Decay || f.Kind.has(losesSyncedData|discardsReplicas|byOperator) || f.Kind == OldVersion {
+		if kind == DecayActive && f.Kind == Decay || f.Kind.has(losesSyncedData|discardsReplicas|byOperator) {
 			return fmt.Errorf("%s cannot be combined with %s, which may destroy the last intact copy of a batch", kind, f.Kind)
 		}
 	}

@@ -47,7 +47,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 }
 
 func generateMixed(seed uint64, total time.Duration) Plan {
-	p := generatePlan(seed, total, true, hasDefaults(seed))
+	p := generatePlan(seed, total, hasDefaults(seed))
 	generateMixedDisaster(&p)
 	generateTenant(&p)
 	generateExtremes(&p)
@@ -57,22 +57,13 @@ func generateMixed(seed uint64, total time.Duration) Plan {
 }
 
 // DrawUnfocused is like DrawFor, but never generates a focused plan, operator faults or extreme
-// settings. It suits users' programs, real processes and exploration, because a focused plan relies
+// settings. It suits users' programs, real processes, upgrades and exploration, because a focused plan relies
 // on the broker's buggify points and probes, and rarely kills a process.
 func DrawUnfocused(seed uint64, total time.Duration) Plan {
-	return generatePlan(seed, total, true, false)
+	return generatePlan(seed, total, false)
 }
 
-// DrawForOlder is like DrawFor, but generates a plan that the broker of the first release can pass.
-// It omits the features that this broker lacks or has bugs in: a client listener, authentication,
-// ACLs, quotas with little memory, batches of other client libraries, per-node settings, full
-// disks, log directories that change while a node is down, crashes during cluster formation, and
-// adding or removing nodes and voters.
-func DrawForOlder(seed uint64, total time.Duration) Plan {
-	return generatePlan(seed, total, false, false)
-}
-
-func generatePlan(seed uint64, total time.Duration, newest, defaults bool) Plan {
+func generatePlan(seed uint64, total time.Duration, defaults bool) Plan {
 	p := Plan{Version: PlanVersion, Seed: seed}
 	p.Phases = phasesOf(max(total, RunMin))
 	p.Cluster = randomCluster(Stream(seed, "cluster"))
@@ -81,10 +72,8 @@ func generatePlan(seed uint64, total time.Duration, newest, defaults bool) Plan 
 	}
 	generateClients(Stream(seed, "clients"), &p)
 	generateCleanup(Stream(seed, "keeping"), &p)
-	if newest {
-		generateLibraries(Stream(seed, "libraries"), &p)
-		generateStorage(&p)
-	}
+	generateLibraries(Stream(seed, "libraries"), &p)
+	generateStorage(&p)
 	generateCopiers(Stream(seed, "copies"), &p)
 	generateBuggify(Stream(seed, "buggify"), &p)
 	generateGroups(Stream(seed, "groups"), &p)
@@ -94,41 +83,34 @@ func generatePlan(seed uint64, total time.Duration, newest, defaults bool) Plan 
 	generateFetchSessions(Stream(seed, "sessions"), &p)
 	generateRacks(Stream(seed, "racks"), &p)
 	generateLogDirs(Stream(seed, "dirs"), &p)
-	if newest {
-		generateListeners(Stream(seed, "listeners"), &p)
-		generateAuthentication(Stream(seed, "authentication"), &p)
-	}
+	generateListeners(Stream(seed, "listeners"), &p)
+	generateAuthentication(Stream(seed, "authentication"), &p)
 	generateReassignments(Stream(seed, "reassignments"), &p)
 	p.Schedule = generateSchedule(Stream(seed, "faults"), &p)
-	if !newest {
-		p.Schedule = slices.DeleteFunc(p.Schedule, func(f Fault) bool { return f.Kind == FullDisk })
-	}
 	generateMovesOfIsolatedLeaders(Stream(seed, "moves-of-overthrown"), &p)
 	generateDownNode(Stream(seed, "core"), &p)
 	generateUnclean(&p)
-	if newest {
-		reassignInternal(Stream(seed, "internal-reassignments"), &p)
-		reassignAfterFaults(Stream(seed, "hurried-reassignments"), &p)
-		generateCopierProtocol(&p)
-		generateLeavingMembers(&p)
-		generateContentFaults(&p)
-		generateRemounts(&p)
-		generateFormationFaults(&p)
-		generateLongFullDisk(&p)
-		generateNodeSettings(&p)
-		generateACLChanges(Stream(seed, "rights"), &p)
-		generateLimits(&p)
-		generateOperations(&p)
-		generateVoterChanges(&p)
-		generateQuorum(&p)
-		generateGentle(&p)
-		generateMirrors(Stream(seed, "mirrors"), &p)
-		p.addSome("side/", sideBehaviors)
-		generateFlicker(&p)
-		generateTriggered(&p)
-		generateSparse(&p)
-		generateDecay(&p)
-	}
+	reassignInternal(Stream(seed, "internal-reassignments"), &p)
+	reassignAfterFaults(Stream(seed, "hurried-reassignments"), &p)
+	generateCopierProtocol(&p)
+	generateLeavingMembers(&p)
+	generateContentFaults(&p)
+	generateRemounts(&p)
+	generateFormationFaults(&p)
+	generateLongFullDisk(&p)
+	generateNodeSettings(&p)
+	generateACLChanges(Stream(seed, "rights"), &p)
+	generateLimits(&p)
+	generateOperations(&p)
+	generateVoterChanges(&p)
+	generateQuorum(&p)
+	generateGentle(&p)
+	generateMirrors(Stream(seed, "mirrors"), &p)
+	p.addSome("side/", sideBehaviors)
+	generateFlicker(&p)
+	generateTriggered(&p)
+	generateSparse(&p)
+	generateDecay(&p)
 	p.fitMirrors()
 	p.fitRecords()
 	return p

@@ -91,8 +91,8 @@ func generateProtocols(r *rand.Rand, p *Plan) {
 	}
 }
 
-// generateStaticThreads makes the members of some streams groups static. Plans for older releases
-// and other brokers omit this, because those may reject such members.
+// generateStaticThreads makes the members of some streams groups static. Plans for other
+// brokers omit this, because those may reject such members.
 func generateStaticThreads(p *Plan) {
 	r := Stream(p.Seed, "static-threads")
 	for i := range p.Groups {

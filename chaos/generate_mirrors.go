@@ -18,7 +18,7 @@ func generateMirrors(r *rand.Rand, p *Plan) {
 // records that its source lacks.
 func addMirror(r *rand.Rand, p *Plan) {
 	from := p.Cluster.Topics[r.IntN(len(p.Cluster.Topics))].Name
-	if slices.Contains(p.Promises().MayLoseAcksAll, from) || p.Schedule.has(OldVersion) {
+	if slices.Contains(p.Promises().MayLoseAcksAll, from) {
 		return
 	}
 	p.Mirrors = append(p.Mirrors, Mirror{

@@ -43,9 +43,6 @@ func generateACLChanges(r *rand.Rand, p *Plan) {
 // other nodes, but not from clients, and removes an ACL just afterwards. The isolation lasts longer
 // than the node may use stale ACLs, so the node must stop granting that access.
 func addACLChanges(r *rand.Rand, p *Plan) {
-	if p.Schedule.has(OldVersion) {
-		return
-	}
 	if r.IntN(3) == 0 {
 		p.Cluster.Config[InitialVersion] = "4.2" // ACLs are unavailable until the upgrade is finalized
 	}

@@ -68,8 +68,7 @@ func (p *Plan) Removed() (nodes []int) {
 	return nodes
 }
 
-// The settings of the balancer, which moves replicas automatically. Older builds do not support
-// them.
+// The settings of the balancer, which moves replicas automatically.
 const (
 	balancerEnabled = "auto.replica.rebalance.enable"
 	balancerDelay   = "replica.rebalance.delay.ms"

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -133,8 +134,8 @@ func (p *Plan) checkVoters() error {
 		for _, f := range p.Schedule {
 			target, err := f.Target.parse()
 			switch {
-			case f.Kind == OldVersion, f.Stays:
-				return fmt.Errorf("voter_changes cannot be combined with %s or with faults that stay", OldVersion)
+			case f.Stays:
+				return errors.New("voter_changes cannot be combined with faults that stay")
 			case f.Kind.has(hidesLoss) && (err != nil || slices.Contains(target.nodes, c.Node)):
 				return fmt.Errorf("voter_changes[%d]: the voter status of node %d cannot change, because %s may make it forget acknowledged entries", i, c.Node, f.Kind)
 			case f.Kind == WipeDisk && c.Remove && c.Node <= voters:

@@ -51,7 +51,6 @@ func TestVoterChangesAreAppliedAndValidated(t *testing.T) {
 		"no voter left": func(p *Plan) {
 			p.VoterChanges = []VoterChange{{seconds(9), 1, true}, {seconds(9), 2, true}, {seconds(9), 3, true}}
 		},
-		"old":     func(p *Plan) { p.Schedule = Schedule{{At: seconds(9), For: 1, Kind: OldVersion, Target: Node(1)}} },
 		"stays":   func(p *Plan) { p.Schedule = Schedule{{At: seconds(9), Kind: Crash, Target: Node(1), Stays: true}} },
 		"forgets": func(p *Plan) { p.Schedule = Schedule{{At: seconds(9), For: 1, Kind: OldDisk, Target: Node(4)}} },
 		"wiped":   func(p *Plan) { p.Schedule = Schedule{{At: seconds(9), For: 1, Kind: WipeDisk, Target: Node(2)}} },

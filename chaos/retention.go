@@ -70,16 +70,6 @@ func (c *Cluster) vanishing(t Topic, clockAhead int64) history.Vanishing {
 	return out
 }
 
-// Revives reports whether a deleted key of a compacted topic may still exist on some replica at the
-// end of the run. That requires a node of an earlier release, which does not notice that a replica
-// was away for longer than tombstones are retained.
-func (p *Plan) Revives(topic string) bool {
-	t := p.Cluster.topic(topic)
-	return t != nil && p.Schedule.has(OldVersion) && p.vanishing(*t, 0).TombstonesFor < int64(p.Phases.Faults) &&
-		(slices.ContainsFunc(p.Producers, func(from Producer) bool { return from.Tombstones > 0 && slices.Contains(from.Topics, topic) }) ||
-			slices.ContainsFunc(p.Side.Transactors, func(from Transactor) bool { return from.Tombstones > 0 && slices.Contains(from.Topics, topic) }))
-}
-
 // Trims reports whether a topic's logs may start after offset 0.
 func (p *Plan) Trims(topic string) bool {
 	t := p.Cluster.topic(topic)

@@ -17,8 +17,8 @@ func (p *Plan) checkUndo() error {
 		return config["log.segment.delete.delay.ms"]+config["initial.metadata.version"] != ""
 	}
 	if limitsUndo(p.Cluster.Config) || slices.ContainsFunc(p.Cluster.Own, func(o OwnSettings) bool { return limitsUndo(o.Config) }) || len(p.Operations) > 0 || p.Cluster.Age != nil ||
-		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == FullDisk || f.Kind == ClockStep || f.Kind == OldVersion }) {
-		return errors.New("side.renewers.restores_after and the steps undo and replace cannot be combined with full disks, clock steps, old versions, node operations, " +
+		slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == FullDisk || f.Kind == ClockStep }) {
+		return errors.New("side.renewers.restores_after and the steps undo and replace cannot be combined with full disks, clock steps, node operations, " +
 			"cluster.age, log.segment.delete.delay.ms or initial.metadata.version")
 	}
 	return nil

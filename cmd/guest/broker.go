@@ -217,7 +217,7 @@ func metadataReporter(b *broker.Broker, decisions bool) func(*metadata.Image, *m
 				p := topic.Partition(index)
 				emit(guest.Line{
 					Event: guest.EventPartition, Topic: topic.Name, TopicID: topic.ID.String(), Partition: index, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
-					PartitionEpoch: p.PartitionEpoch, Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, Adding: p.Adding, Removing: p.Removing, TellsMoves: true,
+					PartitionEpoch: p.PartitionEpoch, Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, Adding: p.Adding, Removing: p.Removing,
 				})
 			}
 		}

@@ -21,7 +21,7 @@ const (
 // Kafka then replaces a leader only if the fault outlasts its session. Unlike Kafka, a leader must also
 // acknowledge nothing that it then loses once its session has expired.
 func (v *View) CheckAcksOne(table *history.Table) {
-	if v.Plan.ResumeWithin == 0 || len(v.Plan.Schedule) != 1 || len(v.Plan.Reassignments)+len(v.Plan.Operations) > 0 || v.Mixed {
+	if v.Plan.ResumeWithin == 0 || len(v.Plan.Schedule) != 1 || len(v.Plan.Reassignments)+len(v.Plan.Operations) > 0 {
 		return
 	}
 	f, session := v.Plan.Schedule[0], v.Plan.Cluster.SessionTimeout()

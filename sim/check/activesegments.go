@@ -46,7 +46,7 @@ func (c *Cluster) ActiveSegments(number int) (all []ActiveSegment) {
 			}
 			s := ActiveSegment{Partition: p, File: dir + "/" + last.name}
 			if c.Plan.Compacts(p.Topic) {
-				digests, _ := readFiles(disk, dir, "segment-digest-checkpoint") // earlier releases have none
+				digests, _ := readFiles(disk, dir, "segment-digest-checkpoint") // a log without sealed segments may have none
 				for _, sealed := range segments[:len(segments)-1] {
 					// A line of that file starts with the segment's offsets and its number of batches.
 					if listed := fmt.Sprintf(`\n%d \d+ %d `, baseOffset(sealed), countBatches(sealed.content)); len(digests) > 0 && regexp.MustCompile(listed).Match(digests[0].content) {

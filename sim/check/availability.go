@@ -19,7 +19,7 @@ const electionTime = 5 * time.Second
 // whole need not make progress, because other partitions do need the node.
 func (v *View) CheckAvailable(now clock.Time) {
 	left, cluster := v.Plan.Left(), &v.Plan.Cluster
-	if !v.Plan.ElectsWithoutDownNode() || v.Mixed {
+	if !v.Plan.ElectsWithoutDownNode() {
 		return
 	}
 	for _, topic := range slices.Concat(cluster.Internal(), cluster.Topics) {
@@ -112,9 +112,8 @@ func (v *View) AwaitsReport(left []int, now clock.Time) bool {
 }
 
 // mustDoWithout reports whether a partition has to get a leader while the nodes in left are down.
-// The controller of an earlier release may wait for any replica.
 func (v *View) mustDoWithout(p history.Partition, left []int) bool {
-	if v.Plan == nil || v.Mixed || !v.Plan.ElectsWithoutDownNode() {
+	if v.Plan == nil || !v.Plan.ElectsWithoutDownNode() {
 		return false
 	}
 	last, _ := v.lastInSync(p)

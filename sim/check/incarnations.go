@@ -29,18 +29,17 @@ type deletion struct {
 }
 
 // noteDeletion records a node's report of a deletion. A lagging node may repeat it after the topic
-// was restored. Older builds report no version.
+// was restored.
 func (v *View) noteDeletion(at clock.Time, line guest.Line) {
 	v.deletedAt[line.TopicID] = at
-	if key := (deletion{line.TopicID, line.Entry}); line.Entry == 0 || !v.deletions[key] {
+	if key := (deletion{line.TopicID, line.Entry}); !v.deletions[key] {
 		v.deletions[key], v.deletedAt[line.Topic+line.TopicID] = true, at
 	}
 }
 
 // outdated reports whether the topic ID belongs to a deleted topic that has since been re-created
 // under the same name. When it first sees the ID of a re-created topic, it removes the old topic's
-// state from the view. It returns false for an empty ID, which older builds report. A topic that
-// gets its name back returns with a new state that has no leader.
+// state from the view. A topic that gets its name back returns with a new state that has no leader.
 func (v *View) outdated(line guest.Line) bool {
 	topic, id, known := line.Topic, line.TopicID, v.ids[line.Topic]
 	key := history.Partition{Topic: topic + id, Index: line.Partition}
@@ -48,7 +47,7 @@ func (v *View) outdated(line guest.Line) bool {
 		delete(v.retired, key.Topic)
 	}
 	v.epochs[key] = max(v.epochs[key], line.PartitionEpoch)
-	if id == "" || id == known || v.retired[key.Topic] {
+	if id == known || v.retired[key.Topic] {
 		return v.retired[key.Topic]
 	}
 	v.ids[topic] = id

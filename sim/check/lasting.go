@@ -20,7 +20,7 @@ const slowNodeTime = time.Minute
 func (v *View) CheckLasting(table *history.Table, faults []chaos.Outcome) {
 	from, ok := v.Plan.LastingFrom()
 	sick := sickNodes(faults)
-	if !ok || v.Mixed || len(sick) > 1 && !v.isLostSite(sick) {
+	if !ok || len(sick) > 1 && !v.isLostSite(sick) {
 		return
 	}
 	suspects := slices.Concat(sick, v.endsOfCutLinks(faults))

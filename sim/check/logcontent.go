@@ -157,9 +157,8 @@ func readContents(log []byte) (contents, error) {
 // differentKeys compares compacted replicas by the latest record of each key, and describes the
 // first difference, or returns "". A tombstone counts as a missing key. Records before the offset
 // start are ignored. If trimmed is set, so are records before the highest start offset of any
-// replica. If revives is set, deleted keys may reappear, so one log may have a key that another
-// lacks.
-func differentKeys(replicas []replica, start int64, trimmed, revives bool) string {
+// replica.
+func differentKeys(replicas []replica, start int64, trimmed bool) string {
 	var all []contents
 	for _, r := range replicas {
 		if trimmed && len(r.log) == 0 {
@@ -179,7 +178,7 @@ func differentKeys(replicas []replica, start int64, trimmed, revives bool) strin
 			return fmt.Sprintf("the logs of %s and %s end at offsets %d and %d", replicas[0].node, replicas[i].node, all[0].end, all[i].end)
 		}
 		for _, pair := range [][2]int{{0, i}, {i, 0}} {
-			if detail := missingKey(all[pair[0]], all[pair[1]], start, revives); detail != "" {
+			if detail := missingKey(all[pair[0]], all[pair[1]], start, false); detail != "" {
 				return fmt.Sprintf("%s has %s, and %s does not", replicas[pair[0]].node, detail, replicas[pair[1]].node)
 			}
 		}
@@ -187,7 +186,8 @@ func differentKeys(replicas []replica, start int64, trimmed, revives bool) strin
 	return ""
 }
 
-// missingKey describes the first key whose latest value is not in the other log.
+// missingKey describes the first key whose latest value is not in the other log. If revives is set,
+// deleted keys may reappear, so one log may have a key that the other lacks.
 func missingKey(one, other contents, start int64, revives bool) string {
 	for _, key := range one.order {
 		r := one.keys[key]

@@ -57,17 +57,17 @@ func TestCompactedReplicasAreComparedByKey(t *testing.T) {
 		{"all may be gone", nil, true, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			detail := differentKeys([]replica{{"node-1", logOf(full...)}, {"node-2", logOf(c.other...)}}, 0, c.trimmed, false)
+			detail := differentKeys([]replica{{"node-1", logOf(full...)}, {"node-2", logOf(c.other...)}}, 0, c.trimmed)
 			if (detail == "") != (c.detail == "") || !strings.Contains(detail, c.detail) {
 				t.Errorf("difference = %q, want %q", detail, c.detail)
 			}
 		})
 	}
 	lacksB := []replica{{"node-1", logOf(full...)}, {"node-2", logOf(rec{0, "", ""}, rec{2, "a", "2"}, rec{5, "d", "1"})}}
-	if before, after := differentKeys(lacksB, 2, false, false), differentKeys(lacksB, 1, false, false); before != "" || after == "" {
+	if before, after := differentKeys(lacksB, 2, false), differentKeys(lacksB, 1, false); before != "" || after == "" {
 		t.Errorf("got the difference %q for a record before the log start and %q for one at the log start, want only the second", before, after)
 	}
-	if detail := differentKeys([]replica{{"node-1", logOf(full...)[1:]}}, 0, false, false); !strings.Contains(detail, "no batch") {
+	if detail := differentKeys([]replica{{"node-1", logOf(full...)[1:]}}, 0, false); !strings.Contains(detail, "no batch") {
 		t.Errorf("got %q, want it to report a missing batch", detail)
 	}
 }
@@ -75,7 +75,9 @@ func TestCompactedReplicasAreComparedByKey(t *testing.T) {
 func TestDeletedKeyMayReappear(t *testing.T) {
 	deleted, revived := []rec{{1, "b", "1"}, {4, "d", "1"}}, []rec{{0, "c", "1"}, {1, "b", "1"}, {4, "d", "1"}}
 	for _, other := range [][]rec{revived, {{1, "b", "2"}, {4, "d", "1"}}} {
-		detail := differentKeys([]replica{{"node-1", logOf(deleted...)}, {"node-2", logOf(other...)}}, 0, false, true)
+		one, _ := readContents(logOf(other...))
+		two, _ := readContents(logOf(deleted...))
+		detail := missingKey(one, two, 0, true)
 		if is := len(other) == len(deleted); (detail != "") != is {
 			t.Errorf("comparison with %v gave the wrong result %q", other, detail)
 		}
@@ -122,7 +124,7 @@ func TestAbortedRecordsAreNotCompared(t *testing.T) {
 		{"committed", commitMarker, false, slices.Concat(first, marker(2, commitMarker))},
 	} {
 		full := slices.Concat(first, second, marker(2, c.kind))
-		if detail := differentKeys([]replica{{"node-1", full}, {"node-2", c.other}}, 0, false, false); (detail == "") != c.same {
+		if detail := differentKeys([]replica{{"node-1", full}, {"node-2", c.other}}, 0, false); (detail == "") != c.same {
 			t.Errorf("%s: the comparison gave the wrong result %q", c.name, detail)
 		}
 	}

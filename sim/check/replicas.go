@@ -33,11 +33,11 @@ func (c *Cluster) compareReplicas() error {
 		migrated, migratedCompacted := c.Plan.Migration.Owns(p.Topic)
 		switch {
 		case migratedCompacted:
-			detail = differentKeys(replicas, c.LogStart(p), false, false)
+			detail = differentKeys(replicas, c.LogStart(p), false)
 		case c.Plan.Compacts(p.Topic):
 			// A segment may still hold records before the log start offset. No client can read
 			// them, and each cleaner treats them differently.
-			detail = differentKeys(replicas, c.LogStart(p), c.Plan.Trims(p.Topic), c.Plan.Revives(p.Topic))
+			detail = differentKeys(replicas, c.LogStart(p), c.Plan.Trims(p.Topic))
 		case migrated || c.Plan.Trims(p.Topic):
 			detail = differentBytes(fromCommonStart(withoutDeleted(replicas, c.LogStart(p))))
 		default:

@@ -248,7 +248,7 @@ func (v *View) checkPartition(a nodeReport) {
 // checked.
 func (v *View) checkMove(p history.Partition, a nodeReport) {
 	before, known := v.byEpoch[epochKey{p, a.line.PartitionEpoch - 1}]
-	if !known || !before.line.TellsMoves || !a.line.TellsMoves || !slices.Contains(before.line.ISR, a.line.Leader) {
+	if !known || !slices.Contains(before.line.ISR, a.line.Leader) {
 		return
 	}
 	kept := func(id int32) bool {

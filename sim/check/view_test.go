@@ -28,7 +28,7 @@ func said(index, epoch, leader, leaderEpoch int32, isr ...int32) string {
 // moved returns a report of a partition led by node 2, whose reassignment removes node 1 and adds
 // others.
 func moved(epoch int32, replicas, isr []int32, adding ...int32) string {
-	line := guest.Line{Event: guest.EventPartition, Topic: "t0", PartitionEpoch: epoch, Leader: 2, LeaderEpoch: 1, Replicas: replicas, ISR: isr, Adding: adding, TellsMoves: true}
+	line := guest.Line{Event: guest.EventPartition, Topic: "t0", PartitionEpoch: epoch, Leader: 2, LeaderEpoch: 1, Replicas: replicas, ISR: isr, Adding: adding}
 	if adding != nil {
 		line.Removing = []int32{1}
 	}

@@ -151,7 +151,7 @@ const (
 	// clients.
 	EventReady = "ready"
 	// EventStopped means that a broker that was ready has shut down cleanly. Its process still verifies
-	// the files. Older builds do not report it.
+	// the files.
 	EventStopped = "stopped"
 )
 
@@ -161,22 +161,20 @@ type Line struct {
 	Event          string  `json:"event"`
 	Point          string  `json:"point,omitempty"`
 	Topic          string  `json:"topic,omitempty"`
-	TopicID        string  `json:"topic_id,omitempty"` // not reported by older builds
+	TopicID        string  `json:"topic_id,omitempty"`
 	Partition      int32   `json:"partition"`
 	Leader         int32   `json:"leader"` // the partition's leader, or the controller; -1 for none
 	LeaderEpoch    int32   `json:"leader_epoch"`
 	PartitionEpoch int32   `json:"partition_epoch"`
 	Replicas       []int32 `json:"replicas,omitempty"`
 	ISR            []int32 `json:"isr,omitempty"`
-	ELR            []int32 `json:"elr,omitempty"` // not reported by older builds
+	ELR            []int32 `json:"elr,omitempty"`
 	// Adding and Removing are the replicas that a reassignment adds and removes.
-	Adding   []int32 `json:"adding,omitempty"`
-	Removing []int32 `json:"removing,omitempty"`
-	Entry    uint64  `json:"entry,omitempty"`
-	// TellsMoves is set if the broker reports Adding and Removing, which older builds do not.
-	TellsMoves bool              `json:"tells_moves,omitempty"`
-	Tier       *Tier             `json:"tier,omitempty"`
-	Settings   map[string]string `json:"settings,omitempty"`
+	Adding   []int32           `json:"adding,omitempty"`
+	Removing []int32           `json:"removing,omitempty"`
+	Entry    uint64            `json:"entry,omitempty"`
+	Tier     *Tier             `json:"tier,omitempty"`
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // Tier is the committed state of a partition's records in the object store (metadata.Tier).

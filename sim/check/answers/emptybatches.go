@@ -17,7 +17,7 @@ const batchPrefixBytes = 12
 // checkEmptyBatches checks that a consumer gets no batch that compaction has emptied, except the last
 // one that it can read. Some clients can't continue after such a batch.
 func (a *Answers) checkEmptyBatches(e *requests.Exchange, resp *kmsg.FetchResponse) {
-	if a.View.Mixed || !strings.HasPrefix(e.Client.Host, guest.RoleConsumer) {
+	if !strings.HasPrefix(e.Client.Host, guest.RoleConsumer) {
 		return
 	}
 	for _, t := range resp.Topics {

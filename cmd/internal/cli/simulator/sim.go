@@ -104,7 +104,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags.TextVar(&o.logLevel, "log-level", slog.LevelInfo, "include the brokers' messages from this `level` in --log and --report: DEBUG, INFO, WARN or ERROR; the simulation stays the same")
 	flags.StringVar(&o.reportFile, "report", "", "write an HTML page that shows the run to this file")
 	flags.StringVar(&o.guestFile, "guest", "", "guest to run, the broker and clients as WebAssembly (default: the one that belongs to this program)")
-	flags.StringVar(&o.oldGuestFile, "old-guest", "", "earlier build of the guest: nodes start with it, are upgraded one by one, and are temporarily downgraded")
+	flags.StringVar(&o.oldGuestFile, "old-guest", "", "build of the guest from the previous release or later: nodes start with it, are upgraded one by one, and are temporarily downgraded")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign, or with --checklist, --shrink or --why")
 	flags.Lookup("jobs").DefValue = cmdutil.AllCores
 	flags.Float64Var(&o.rerun, "rerun", 0.05, "fraction of a campaign's simulations that run twice, to check that the hash is the same")
@@ -265,7 +265,7 @@ func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {
 		return chaos.Standard(seed, total)
 	}
 	if o.oldGuest != nil {
-		return chaos.DrawForOlder(seed, total)
+		return chaos.DrawUnfocused(seed, total)
 	}
 	if o.app.source != "" {
 		return chaos.DrawForApp(seed, total)

@@ -96,7 +96,7 @@ func (t *trafficTap) recordReport(_ *host.Node, at clock.Time, line guest.Line) 
 	if line.Event != guest.EventPartition {
 		return
 	}
-	if id, err := uuid.Parse(line.TopicID); err == nil { // older builds do not report it
+	if id, err := uuid.Parse(line.TopicID); err == nil {
 		t.observer.NameTopic(at.Sub(0), line.Topic, id)
 	}
 	t.observer.SetLeader(at.Sub(0), traffic.Partition{Topic: line.Topic, Index: line.Partition}, line.Leader, line.LeaderEpoch)
