@@ -119,7 +119,7 @@ func (h *Handler) keptTopics(c call, img *metadata.Image, q changes.KeptQuery) (
 		}
 		topic := changes.KeptTopic{
 			ID: metadata.FormatID(t.ID), Name: t.Name(), DeletedMs: t.DeletedMs(), ExpiresMs: t.ExpiresMs(),
-			Tiered: img.DeletedTopic(t.ID) != nil, DisplacedFrom: t.DisplacedFrom(), Appended: t.IsAppended(), DisplacedBase: kept.DisplacedBase(img, t.Name()),
+			Tiered: img.DeletedTopic(t.ID) != nil, DisplacedFrom: t.DisplacedFrom(), Appended: t.IsAppended(), DisplacedBase: kept.DisplacedBase(t.Name()),
 			Mirror: t.Configs()[config.MirrorSource] != "" || t.DisplacedFrom() != "" && t.WasMirror(),
 		}
 		if topic.DisplacedFrom != "" {

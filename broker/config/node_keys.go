@@ -61,7 +61,7 @@ var nodeKeys = table(func(n *Node) []Key {
 		{Name: "controller.quorum.auto.join.enable", Field: &n.JoinsVoters, Type: Boolean, Default: "false", Importance: Low, Agreement: Own,
 			Doc: "Makes a controller a voter even if it is not among the bootstrap servers."},
 		{Name: "initial.metadata.version", Field: &n.InitialMetadataVersion, Type: String, Null: true, Rule: oneOf("4.2", "4.3", "4.4", "4.5", "4.6"), Importance: Low, Agreement: OfLeader, Internal: true,
-			Doc: "The metadata.version that a new cluster starts with, as in kafka-storage format --release-version; the newest when unset. Until the upgrade is finalized, nodes of release 0.1.0 can join with 4.2, those of 0.2.0 with 4.2 or 4.3, those of 0.3.0 to 0.5.0 with up to 4.4, and those of 0.6.0 with up to 4.5. Not one of Kafka's keys."},
+			Doc: "The metadata.version that a new cluster starts with, as in kafka-storage format --release-version; the newest when unset. Not one of Kafka's keys."},
 
 		// Requests.
 		{Name: "auto.create.topics.enable", Field: &n.AutoCreateTopics, Type: Boolean, Default: "true", Importance: High, Agreement: OfLeader,

@@ -160,8 +160,7 @@ func (b *balancer) prepare(image *metadata.Image, settings config.Balancing) {
 	}()
 }
 
-// errNoDisks means that a node can't describe its disks, because it is still starting or runs an
-// older release.
+// errNoDisks means that a node can't describe its disks, because it is still starting.
 var errNoDisks = errors.New("controller: the node cannot describe its disks")
 
 // fetchDisks returns the disk usage of all brokers in an image. It fails if any of them doesn't

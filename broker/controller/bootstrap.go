@@ -57,8 +57,7 @@ const (
 	bootstrapPeersMax = 1024
 )
 
-// bootstrapKey is the key of the internal request that fetches a node's bootstrapView. Older
-// releases respond with statusUnsupported.
+// bootstrapKey is the key of the internal request that fetches a node's bootstrapView.
 const bootstrapKey int16 = -4
 
 // bootstrapView is one node's state in the bootstrap protocol, and the body of a bootstrapKey

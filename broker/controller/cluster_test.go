@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"odradek/broker/env/memenv"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/admintest"
+	"odradek/broker/protocol/logreport"
 )
 
 // cluster is a set of nodes in one process, with an in-memory network and disks.
@@ -88,14 +90,35 @@ func (c *cluster) start(id int32, disk *memenv.Disk, change ...func(*Config)) *t
 	for _, fn := range change {
 		fn(&cfg)
 	}
+	logs := &emptyLogs{}
+	if cfg.Host != "" {
+		cfg.Logs = logs
+	}
 	n, err := Open(cfg)
 	if err != nil {
 		c.t.Fatalf("node %d: %v", id, err)
 	}
+	logs.node = n
 	c.nodes[id] = &testNode{Controller: n, disk: disk, net: network, previousEpoch: n.state.BrokerEpoch}
 	n.Start()
 	return c.nodes[id]
 }
+
+// emptyLogs reports an empty log for each of a node's replicas of leaderless partitions.
+type emptyLogs struct{ node *Controller }
+
+func (l *emptyLogs) LogReports() (reports []logreport.Report) {
+	for topic := range l.node.Image().AllTopics() {
+		for index, p := range topic.Partitions {
+			if p.Leader == metadata.NoLeader && slices.Contains(p.Replicas, l.node.cfg.NodeID) {
+				reports = append(reports, logreport.Report{TopicID: topic.ID, Partition: int32(index), LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, LatestEpoch: -1})
+			}
+		}
+	}
+	return reports
+}
+
+func (*emptyLogs) LogReportsChanged() <-chan struct{} { return nil }
 
 // testLogger writes to standard error when ODRADEK_TEST_LOG is set.
 func testLogger(id int32) *slog.Logger {

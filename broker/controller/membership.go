@@ -141,8 +141,8 @@ func (m *membership) surplusVoter(ctx context.Context, servers []raft.Server, im
 func votingBroker(servers []raft.Server, image *metadata.Image) *memberStep {
 	for _, server := range servers {
 		broker := image.Brokers[nodeOf(image, server.ID)]
-		// Nodes of older releases may not set Controls even if they are controllers. They don't set
-		// ReportsLogs either, so that flag excludes them here.
+		// A registration that an early release has stored may lack Controls even for a controller. It
+		// lacks ReportsLogs too, so that flag excludes it here.
 		if server.Suffrage == raft.Voter && broker != nil && broker.Is(metadata.ReportsLogs) && !broker.Is(metadata.Controls) {
 			return &memberStep{removeVote, server.ID, server.Address}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // mutationKey is the request that charges a client's controller mutation quota (KIP-599) on the
-// active controller. Older releases respond with statusUnsupported.
+// active controller.
 //
 //	request                               response
 //	  force     uint8                       granted  uint32

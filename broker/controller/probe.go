@@ -35,7 +35,7 @@ const (
 	probeAlive                           // the registered process responds
 	probeRefused                         // connection refused: no listener, or a firewall rejects this node
 	probeReplaced                        // another process responds
-	probeSilent                          // a timeout or an unreachable host; release 0.6.0 and earlier report probeInconclusive
+	probeSilent                          // a timeout or an unreachable host
 )
 
 // isDead reports whether there is proof that a node's registered process has exited. A response

@@ -73,8 +73,7 @@ func (a *active) attachHolder(tags *kmsg.Tags, broker *metadata.Broker) {
 }
 
 // holderOf decodes the holderTag field of a response, which describes the process that is
-// registered with this node's ID. ok is false for responses from earlier releases, which lack the
-// field.
+// registered with this node's ID. ok is false if the response lacks the field.
 func holderOf(tags *kmsg.Tags) (h holder, ok bool) {
 	r := kbin.Reader{Src: tagged(tags, holderTag)}
 	h = holder{epoch: r.Int64(), directory: r.Uuid(), incarnation: r.Uuid(), heardAt: r.Int64(), address: r.CompactString()}

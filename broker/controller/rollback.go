@@ -52,7 +52,7 @@ var ErrSuperseded = errors.New("controller: this node's metadata is superseded")
 //
 //	cluster ID COMPACT_STRING, term INT64, version INT64, branch COMPACT_STRING,
 //	leader epoch floor INT32, producer ID floor INT64,
-//	history COMPACT_STRING, gave up BOOLEAN (both absent up to release 0.3.0)
+//	history COMPACT_STRING, gave up BOOLEAN
 const historyTag = 1<<20 + 1
 
 // diverged is the error with which the active controller rejects a registration or heartbeat from a
@@ -80,7 +80,7 @@ func (s historyReport) attach(tags *kmsg.Tags) {
 }
 
 // historyReportOf returns the report in a registration or heartbeat. ok is false for other
-// requests, and for those from earlier releases.
+// requests.
 func historyReportOf(req kmsg.Request) (s historyReport, ok bool) {
 	var r kbin.Reader
 	var node int32
@@ -96,9 +96,7 @@ func historyReportOf(req kmsg.Request) (s historyReport, ok bool) {
 		floor:    decide.Floor{LeaderEpoch: r.Int32(), ProducerID: r.Int64()},
 		node:     node,
 	}
-	if len(r.Src) > 0 {
-		s.history, s.gaveUp = metadata.History(r.CompactString()), r.Bool()
-	}
+	s.history, s.gaveUp = metadata.History(r.CompactString()), r.Bool()
 	return s, r.Ok()
 }
 

@@ -18,7 +18,7 @@ func attachSessionTimeout(resp *kmsg.BrokerHeartbeatResponse, timeout time.Durat
 }
 
 // sessionTimeoutOf returns how long a session lasts after a heartbeat: the smaller of the active
-// controller's timeout and the node's own. Older releases don't send theirs.
+// controller's timeout and the node's own.
 func sessionTimeoutOf(resp *kmsg.BrokerHeartbeatResponse, own time.Duration) time.Duration {
 	session := own
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"path"
 
 	"odradek/broker/controller/internal/raftnode"
@@ -63,8 +62,7 @@ func (c *Controller) setStalled(stalled bool) {
 	}
 }
 
-// othersCanCommit reports whether the other voters that respond and sync promptly are a majority. A
-// voter of release 0.6.0 or earlier only has to respond.
+// othersCanCommit reports whether the other voters that respond and sync promptly are a majority.
 func (c *Controller) othersCanCommit() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), health.Patience(c.cfg.SessionTimeout)/2)
 	defer cancel()
@@ -73,7 +71,7 @@ func (c *Controller) othersCanCommit() bool {
 	for _, voter := range others {
 		go func() {
 			_, err := c.callOnce(ctx, raftnode.Dialable(voter.Address), diskProbeKey, nil)
-			usable <- err == nil || errors.Is(err, errUnsupported)
+			usable <- err == nil
 		}()
 	}
 	for range others {

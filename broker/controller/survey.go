@@ -41,16 +41,15 @@ const (
 	bootstrapGrace = 2*retryMax + 100*time.Millisecond
 	// leaderlessNotice is how long a node is without a leader before it logs the reason.
 	leaderlessNotice = 10 * time.Second
-	// voterPadding is the number of zero bytes after a voter's ID in a peerState. Release 0.4.0
-	// expects the voter's last registration there.
+	// voterPadding is the number of zero bytes after a voter's ID in a peerState. Release 0.8.0
+	// sends and expects them.
 	voterPadding = 24
 )
 
 // peerState is what nodes exchange in a survey:
 //
 //	term INT64, broker epoch INT64, address COMPACT_STRING, leader COMPACT_STRING, hello COMPACT_BYTES,
-//	log end COMPACT_STRING, and for each voter: directory UUID, voterPadding
-//	(both absent up to release 0.3.0), restored BOOLEAN (absent up to release 0.4.0)
+//	log end COMPACT_STRING, and for each voter: directory UUID, voterPadding, restored BOOLEAN
 type peerState struct {
 	hello       // with the cluster ID from meta.properties
 	term        uint64

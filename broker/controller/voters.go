@@ -27,7 +27,7 @@ import (
 // list would make that node the only voter.
 
 // votersKey requests the IDs of the voters in a node's configuration, each as an int32. A node
-// without such a list, or with an older release, responds with statusUnsupported.
+// without such a list responds with statusUnsupported.
 const votersKey int16 = -2
 
 const (

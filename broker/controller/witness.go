@@ -26,7 +26,7 @@ const (
 	witnessesMax   = 4
 	witnessTimeout = 100 * time.Millisecond
 	// witnessProbeTimeout limits a witness's probe. It covers the round trips of TLS and SASL between
-	// regions, and is shorter than the second for which a controller of release 0.7.0 waits.
+	// regions.
 	witnessProbeTimeout = 900 * time.Millisecond
 )
 

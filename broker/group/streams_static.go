@@ -11,9 +11,6 @@ import (
 // A member with an instance ID that leaves with epochLeaveStatic stays in the group, and keeps its
 // tasks until its session expires. The next member that joins with that instance ID replaces it,
 // and inherits its target assignment without a rebalance.
-//
-// This needs no metadata version. Release 0.4.0 skips the instance ID in the member record, and
-// removes an absent member when its session expires.
 
 // absent returns the state of a static member after it has left. It has stopped all of its tasks,
 // so those that it had to revoke are free.

@@ -45,21 +45,11 @@ const (
 	// OnlyController marks a controller without the broker role. It stays fenced, has no replicas,
 	// and is not advertised to clients.
 	OnlyController = "node/only-controller"
-	// ReportsLogs marks a broker whose heartbeats describe its replicas of leaderless partitions.
+	// ReportsLogs marks a broker whose heartbeats describe its replicas of leaderless partitions. All
+	// running brokers have it, but a stored registration may not.
 	ReportsLogs = "node/reports-logs"
-	// ConfirmsTier marks a broker that, as a leader, checks the object store before a reassignment
-	// removes replicas of a tiered partition.
-	ConfirmsTier = "node/confirms-tier"
-	// VerifiesLastCopy marks a broker that verifies its replica of a partition before a reassignment
-	// removes others and adds none.
-	VerifiesLastCopy = "node/verifies-last-copy"
 	// RedirectsReads marks a broker that sends consumers to followers in their racks (KIP-392).
 	RedirectsReads = "node/redirects-reads"
-	// KnowsNeutralBase marks a node that applies the former name's ACLs to a topic that undo has renamed,
-	// also if the new name does not start with the former one.
-	KnowsNeutralBase = "node/neutral-base"
-	// ShortLease marks a node of release 0.7.0, whose controllers may fence it before its session expires.
-	ShortLease = "node/short-lease"
 	// ShortSession marks a node that may be fenced before its session expires, if no voter reaches it and
 	// it lacks the mark AcksAlone.
 	ShortSession = "node/short-session"
@@ -72,6 +62,19 @@ const (
 	// ReplacedDisk marks a broker whose disk has taken the place of another that was still registered.
 	// The controller adds it.
 	ReplacedDisk = "node/replaced-disk"
+)
+
+// Nodes set these marks only because release 0.8.0 treats a node without them as an older one.
+const (
+	// ConfirmsTier marks a broker that, as a leader, checks the object store before a reassignment
+	// removes replicas of a tiered partition.
+	ConfirmsTier = "node/confirms-tier"
+	// VerifiesLastCopy marks a broker that verifies its replica of a partition before a reassignment
+	// removes others and adds none.
+	VerifiesLastCopy = "node/verifies-last-copy"
+	// KnowsNeutralBase marks a node that applies the former name's ACLs to a topic that undo has renamed,
+	// also if the new name does not start with the former one. It also identifies 0.8.0 (see Broker.Release).
+	KnowsNeutralBase = "node/neutral-base"
 )
 
 // Is reports whether a node registered with a flag, such as DialsOut or Controls.

@@ -7,5 +7,4 @@ package metadata
 // that it knows, with leader -1.
 //
 // In the response, the field holds the 16-byte directory IDs of the voters that the node can reach.
-// Older nodes ignore the field and wait for the active controller.
 const ProbeQuorumTag = 1 << 20

@@ -62,7 +62,7 @@
 // before a reassignment removes replicas that have them. If a removed replica is down and the
 // leader doesn't know where its log starts, the leader reads back all records that a remaining
 // replica lacks; with a local limit, only those that it knows some replica to have. Replicas on a
-// broker of release 0.3.0, or without a store, are not checked.
+// broker without a store are not checked.
 //
 // A replica that finds a corrupt object stores a mark next to it, so that the damage is known after
 // a restart, and to the leader from its next sweep on. Until the store accepts the mark, the node

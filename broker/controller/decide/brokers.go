@@ -88,7 +88,7 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 	if old != nil {
 		p.cordon(broker, old.Cordoned) // until a heartbeat changes it
 		p.leave(broker.ID, departure{lostData: !intact(req, old, broker), lostDisk: lostDisk, surviving: survivingLogs(req)})
-	} else if broker.Is(metadata.ReportsLogs) {
+	} else if broker.Serves() {
 		// The node ID is not registered, but partitions may still list it from an earlier
 		// registration. Nothing proves that this process has the data of those replicas.
 		p.leave(broker.ID, departure{lostData: true, lostDisk: !hasTag(&req.UnknownTags, LastEpochTag)})

@@ -32,7 +32,8 @@ func newWorld() *world {
 		full:  full,
 		settings: Settings{
 			NumPartitions: 1, ReplicationFactor: 1,
-			Full: func(node int32, _ metadata.UUID, _ int32) bool { return full[node] },
+			Full:     func(node int32, _ metadata.UUID, _ int32) bool { return full[node] },
+			Verified: func(int32, metadata.UUID, int32) bool { return true },
 		},
 		random: rand.New(rand.NewPCG(1, 2)),
 	}

@@ -16,12 +16,11 @@ var LostDirectory = metadata.UUID{15: 1}
 
 // FullDirectory is a special directory ID by which a node reports that a replica's disk is too full
 // to append records. Kafka doesn't define this ID, but reserves the first hundred directory IDs for
-// special meanings. An older controller treats it as an ordinary directory.
+// special meanings.
 var FullDirectory = metadata.UUID{15: 2}
 
 // DamagedDirectory is a special directory ID by which a node reports that some of a replica's
-// records are damaged and await repair. Like FullDirectory, it is an extension to Kafka's IDs. The
-// report has no effect on an older controller.
+// records are damaged and await repair. Like FullDirectory, it is an extension to Kafka's IDs.
 var DamagedDirectory = metadata.UUID{15: 3}
 
 // VerifiedDirectory is a special directory ID by which a node reports that it has verified a replica,

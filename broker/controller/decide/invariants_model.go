@@ -104,9 +104,8 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))
 
 	active := nodeSet(old.Replicas).where(image.Active)
-	reporting := active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.ReportsLogs) })
 	m.unverified = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.UnverifiedLogs) })
-	if len(m.isr) == 0 && p.settings.Logs != nil && len(reporting) == len(active) {
+	if len(m.isr) == 0 && p.settings.Logs != nil {
 		m.logs = map[int32]*ReplicaLog{}
 		for _, node := range active {
 			if log := p.settings.Logs(node, topic.ID, index); log != nil && log.PartitionEpoch == old.PartitionEpoch {

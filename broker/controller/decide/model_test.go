@@ -18,7 +18,7 @@ import (
 func TestDecisionsAgreeWithTheModel(t *testing.T) {
 	elections := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		m := &modelWorld{world: newWorld(), logs: map[int32]*ReplicaLog{}, reportsLogs: rapid.IntRange(0, 3).Draw(t, "release") > 0}
+		m := &modelWorld{world: newWorld(), logs: map[int32]*ReplicaLog{}}
 		m.settings.Static = map[string]string{minInsync: fmt.Sprint(rapid.IntRange(1, 3).Draw(t, "min"))}
 		m.settings.RecoveryTimeout, m.settings.UncleanRecoveryTimeout = time.Second, 3*time.Second
 		m.settings.EmptyLeaderElection = rapid.Bool().Draw(t, "electsEmpty")
@@ -51,8 +51,7 @@ func TestDecisionsAgreeWithTheModel(t *testing.T) {
 // modelWorld is a world with one topic, t, whose replicas report their logs.
 type modelWorld struct {
 	*world
-	logs        map[int32]*ReplicaLog
-	reportsLogs bool
+	logs map[int32]*ReplicaLog
 }
 
 func (m *modelWorld) partition() *metadata.Partition { return m.image.Topic("t").Partitions[0] }
@@ -68,9 +67,6 @@ func (m *modelWorld) request(t *rapid.T, req kmsg.Request) {
 // restart registers a new process of a node, and unfences it.
 func (m *modelWorld) restart(t *rapid.T, node int32, how restart) {
 	req := m.registration(node, how)
-	if m.reportsLogs {
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metadata.ReportsLogs})
-	}
 	if rapid.Bool().Draw(t, "crashed") {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metadata.UnverifiedLogs})
 	}

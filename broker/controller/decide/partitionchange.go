@@ -310,7 +310,7 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 	c.awaitsConsent = settings.Tiered && p.confirmsTier(topic, partition)
 	c.verifies = func(node int32) bool {
 		broker := p.Image().Brokers[node]
-		return broker != nil && broker.Is(metadata.VerifiesLastCopy)
+		return broker != nil && broker.Serves()
 	}
 	if settings.UncleanLeaderElection {
 		c.election = electUnclean

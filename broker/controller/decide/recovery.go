@@ -83,8 +83,7 @@ func (p *Plan) Recover(topicID metadata.UUID, index int32) {
 	}
 }
 
-// recovery collects the reports for a partition. It returns nil if logs can't be compared, because
-// a live replica runs a release that doesn't report them.
+// recovery collects the reports for a partition. It returns nil if Settings.Logs is nil.
 func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.Partition) *recovery {
 	if p.settings.Logs == nil {
 		return nil
@@ -98,9 +97,6 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 		}
 		if !p.Image().Active(node) {
 			continue
-		}
-		if !p.Image().Brokers[node].Is(metadata.ReportsLogs) {
-			return nil
 		}
 		if p.Image().Brokers[node].Is(metadata.UnverifiedLogs) {
 			r.unverified = append(r.unverified, node)

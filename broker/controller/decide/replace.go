@@ -64,7 +64,7 @@ func (p *Plan) checkReplaceable(t kept.Topic, name string, live, newer *metadata
 }
 
 func (p *Plan) displacedName(topic *metadata.Topic) string {
-	return kept.DisplacedName(kept.DisplacedBase(p.Image(), topic.Name), topic.ID)
+	return kept.DisplacedName(kept.DisplacedBase(topic.Name), topic.ID)
 }
 
 // isNamedInBatch reports whether a topic, which may be nil, got its name in this batch. Its replicas

@@ -42,7 +42,7 @@ func (o *outage) restart(how restart, nodes ...int32) {
 	for _, node := range nodes {
 		o.fence(node)
 		req := o.registration(node, how)
-		req.Features = append(req.Features, []kmsg.BrokerRegistrationRequestFeature{{Name: metadata.ReportsLogs}, {Name: metadata.UnverifiedLogs}}...)
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metadata.UnverifiedLogs})
 		report := logreport.Report{PartitionEpoch: -1, EndOffset: 5, Epochs: []logreport.Epoch{{}}}
 		if how == newDisk {
 			report = logreport.Report{PartitionEpoch: -1, LatestEpoch: -1, Substitute: true}

@@ -89,11 +89,11 @@ func (p *Plan) forgetTopic(sender *metadata.Broker, id metadata.UUID) *failure {
 }
 
 // confirmsTier reports whether a partition has tiered records, and each of its replicas would confirm
-// them as the leader. Brokers of earlier releases don't, so a reassignment must not wait for them.
+// them as the leader. A broker without a store doesn't, so a reassignment must not wait for them.
 func (p *Plan) confirmsTier(topic *metadata.Topic, partition *metadata.Partition) bool {
 	image := p.Image()
 	unable := func(node int32) bool {
-		return image.Brokers[node] != nil && !image.Brokers[node].Is(metadata.ConfirmsTier)
+		return image.Brokers[node] != nil && image.Brokers[node].Store() == ""
 	}
 	return !image.Tier(topic.ID, int32(slices.Index(topic.Partitions, partition))).Empty() && !slices.ContainsFunc(partition.Replicas, unable)
 }

@@ -295,15 +295,15 @@ func FuzzTierRequest(f *testing.F) {
 }
 
 func TestReassignmentOfATieredPartitionWaitsForTheLeader(t *testing.T) {
-	for _, confirms := range []bool{true, false} { // brokers of an earlier release never consent
+	for _, confirms := range []bool{true, false} { // a broker without a store never consents
 		w := newTieredWorld(t)
-		for id := int32(1); confirms && id <= 3; id++ {
-			w.restartWith(t, id, metadata.StoreMark(storeURL), metadata.ConfirmsTier)
-		}
 		expectFailure(t, "creating the topic", w.createFrom(t, topicRequest("t", tiered)), "")
 		expectFailure(t, "uploading", w.send(t, w.upload("t", "first", 10)), "")
 		partition := func() *metadata.Partition { return w.image.Topic("t").Partitions[0] }
 		old := partition().Leader
+		if !confirms {
+			w.restartWith(t, old%3+1)
+		}
 		reassign := func(target []int32) {
 			req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 			req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: target}}}}

@@ -27,10 +27,9 @@ type Request struct {
 
 	// Replace lets a restore displace the topic that has the name.
 	Replace bool `json:",omitempty"`
-	// Appended records that a displaced topic's records have been appended. Release 0.7.0 rejects it
-	// as a restore without a name.
+	// Appended records that a displaced topic's records have been appended.
 	Appended bool `json:",omitempty"`
-	// Claim starts, renews or ends an append. Release 0.7.0 rejects it likewise.
+	// Claim starts, renews or ends an append.
 	Claim *changes.Claim `json:",omitempty"`
 
 	TopicID      metadata.UUID   `json:",omitzero"`

@@ -89,11 +89,10 @@ type KeptTopic struct {
 	// DisplacedFrom is the name that the topic has ceded to a restored one.
 	DisplacedFrom string `json:"displacedFrom,omitempty"`
 	// DisplacedBase starts the name that a topic with the name Name would get if it were displaced now.
-	// Release 0.7.0 does not report it, and uses Name.
 	DisplacedBase string `json:"displacedBase,omitempty"`
-	// DisplacedMs is the time at which it ceded DisplacedFrom. Release 0.7.0 does not report it.
+	// DisplacedMs is the time at which it ceded DisplacedFrom.
 	DisplacedMs int64 `json:"displacedMs,omitempty"`
-	// DisplacedBy is the ID of the topic that got that name. Release 0.7.0 does not record it.
+	// DisplacedBy is the ID of the topic that got that name. Release 0.7.0 did not record it.
 	DisplacedBy string `json:"displacedBy,omitempty"`
 	// Claim is that of the last append, if one has started.
 	Claim *Claim `json:"claim,omitempty"`

@@ -28,14 +28,9 @@ const NeutralBase = "_odradek"
 
 // DisplacedBase returns the start of the name that a topic gets when it cedes its name. An internal
 // topic keeps its name there, by which tools know to ignore it.
-func DisplacedBase(img *metadata.Image, name string) string {
+func DisplacedBase(name string) string {
 	if metadata.HoldsGroupState(name) || name == metadata.SchemasTopic {
 		return name
-	}
-	for _, node := range img.Brokers {
-		if !node.Is(metadata.KnowsNeutralBase) {
-			return name
-		}
 	}
 	return NeutralBase
 }
@@ -54,7 +49,7 @@ func IsDisplaced(img *metadata.Image, topic *metadata.Topic) bool {
 // WouldBeDisplaced reports whether a kept topic is displaced if it is restored under a name. That is
 // for a topic that had its name only between two deletions.
 func (t Topic) WouldBeDisplaced(img *metadata.Image, name string) bool {
-	matches := name == DisplacedName(t.Name(), t.ID) || name == DisplacedName(DisplacedBase(img, t.Name()), t.ID)
+	matches := name == DisplacedName(t.Name(), t.ID) || name == DisplacedName(DisplacedBase(t.Name()), t.ID)
 	return img.Level() >= metadata.Level46 && t.DisplacedFrom() == "" && matches
 }
 

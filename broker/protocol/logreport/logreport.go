@@ -152,7 +152,7 @@ func (r *Report) extends(other *Report) bool {
 //	    topic ID UUID, partition INT32, leader epoch INT32, partition epoch INT32,
 //	    start offset INT64, high watermark INT64, end offset INT64, latest epoch INT32,
 //	    current BOOLEAN, partial BOOLEAN, count INT8, count times (epoch INT32, start offset INT64),
-//	    repairable BOOLEAN, unknown history BOOLEAN and substitute BOOLEAN, which earlier releases omit
+//	    repairable BOOLEAN, unknown history BOOLEAN and substitute BOOLEAN
 //
 // Readers ignore further bytes in an entry, so that later releases can add fields.
 const tag = 0x6c6f67
@@ -208,9 +208,7 @@ func Attached(req *kmsg.BrokerHeartbeatRequest) (reports []Report) {
 		for range entry.Int8() {
 			r.Epochs = append(r.Epochs, Epoch{entry.Int32(), entry.Int64()})
 		}
-		r.Repairable = len(entry.Src) > 0 && entry.Bool()
-		r.UnknownHistory = len(entry.Src) > 0 && entry.Bool()
-		r.Substitute = len(entry.Src) > 0 && entry.Bool()
+		r.Repairable, r.UnknownHistory, r.Substitute = entry.Bool(), entry.Bool(), entry.Bool()
 		if !entry.Ok() {
 			break
 		}

@@ -151,7 +151,7 @@ func require(needs []Need, denied func([]Need) ([]int, error)) error {
 			size += len(changes.Encode(needs[count]))
 		}
 		indexes, err := denied(needs[:count])
-		if changes.IsUnsupported(err) || errors.Is(err, kerr.InvalidRequest) { // the latter is from release 0.6.0 or 0.7.0
+		if changes.IsUnsupported(err) {
 			break
 		} else if err != nil {
 			return fmt.Errorf("check the user's permissions: %w", err)

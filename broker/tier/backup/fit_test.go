@@ -57,19 +57,17 @@ func TestBinaryGroupIDsStayDistinct(t *testing.T) {
 	}
 }
 
-func TestOffsetsArePackedOnlyOnRequest(t *testing.T) {
+func TestOffsetsTravelPacked(t *testing.T) {
 	want := []TopicOffset{{"a", Offset{Group: "billing"}}, {"b", Offset{Group: "billing"}}}
 	s := NewService(Config{Offsets: func(context.Context, int32) ([]TopicOffset, error) { return want, nil }}, nil)
 	defer s.Close()
-	for request, copies := range map[string]int{`[{"index":0}]`: 2, `[{"index":0,"packed":true}]`: 1} {
-		body, err := s.Handle(t.Context(), backuprpc.Offsets, []byte(request))
-		testutil.Must(t, err)
-		var got []shardOffsets
-		testutil.Must(t, json.Unmarshal(body, &got))
-		const billingInBase64 = "YmlsbGluZw=="
-		if bytes.Count(body, []byte("billing"))+bytes.Count(body, []byte(billingInBase64)) != copies || !reflect.DeepEqual(append(unpack(got[0].Packed), got[0].Offsets...), want) {
-			t.Errorf("the response to %s is %s, want both offsets with %d copies of the ID", request, body, copies)
-		}
+	body, err := s.Handle(t.Context(), backuprpc.Offsets, []byte(`[{"index":0,"packed":true}]`))
+	testutil.Must(t, err)
+	var got []shardOffsets
+	testutil.Must(t, json.Unmarshal(body, &got))
+	const billingInBase64 = "YmlsbGluZw=="
+	if bytes.Count(body, []byte("billing"))+bytes.Count(body, []byte(billingInBase64)) != 1 || !reflect.DeepEqual(unpack(got[0].Packed), want) {
+		t.Errorf("the response is %s, want both offsets with one copy of the ID", body)
 	}
 }
 

@@ -45,7 +45,7 @@ func (r *flushRequest) readsBack(key partitionKey) bool {
 type uploadResult struct {
 	// Unstable counts the offsets that were not uploaded because a transaction stayed open.
 	Unstable int64 `json:"unstable"`
-	// ReadBack confirms that the records were read back. Older releases ignore the request for that.
+	// ReadBack confirms that the records were read back. Only release 0.8.0 checks it.
 	ReadBack bool `json:"read_back,omitempty"`
 	failure
 }
@@ -80,11 +80,6 @@ func (s *Service) flushAll(ctx context.Context, img *metadata.Image, o Options, 
 		req := flushRequest{Partitions: keys, Timeout: time.Until(deadline), TransactionWait: o.TransactionWait, ReadBack: o.ReadBack}
 		req.Suspects = slices.DeleteFunc(slices.Clone(keys), func(key partitionKey) bool { return !suspects[key] })
 		results, err := call[[]uploadResult](ctx, s, node, backuprpc.Flush, req)
-		for i, result := range results[:min(len(results), len(keys))] {
-			if !result.failed() && !result.ReadBack && req.readsBack(keys[i]) {
-				return nil, errNoReadBack
-			}
-		}
 		for _, result := range results {
 			if !result.failed() {
 				pending.Add(-1)

@@ -19,14 +19,13 @@ type TopicOffset struct {
 // shardRequest is the part of a backuprpc.Offsets request for a partition of the offsets topic.
 type shardRequest struct {
 	partitionKey
-	// Packed requests the result in shardOffsets.Packed. Earlier releases neither set nor read it.
+	// Packed is always set, because release 0.8.0 fills shardOffsets.Packed only on request.
 	Packed bool `json:"packed"`
 }
 
 // shardOffsets is the result of backuprpc.Offsets for a partition of the offsets topic.
 type shardOffsets struct {
-	Offsets []TopicOffset `json:"offsets"`
-	Packed  []packedGroup `json:"packed,omitempty"`
+	Packed []packedGroup `json:"packed,omitempty"`
 	failure
 }
 
@@ -36,13 +35,10 @@ func (s *Service) localOffsets(ctx context.Context, shards []shardRequest) ([]sh
 	results := make([]shardOffsets, len(shards))
 	for i, shard := range shards {
 		offsets, err := s.cfg.Offsets(ctx, shard.Index)
-		switch {
-		case err != nil:
+		if err != nil {
 			results[i].Error = err.Error()
-		case shard.Packed:
+		} else {
 			results[i].Packed = pack(offsets)
-		default:
-			results[i].Offsets = offsets
 		}
 	}
 	return results, nil
@@ -82,7 +78,7 @@ func (s *Service) collectOffsets(ctx context.Context, img *metadata.Image) group
 			all.failed[key.Index] = result.Error
 			continue
 		}
-		for _, o := range append(unpack(results[key].Packed), results[key].Offsets...) {
+		for _, o := range unpack(results[key].Packed) {
 			if t := img.Topic(o.Topic); t.Partition(o.Partition) != nil {
 				all.byTopic[TopicID(t.ID)] = append(all.byTopic[TopicID(t.ID)], o.Offset)
 			}

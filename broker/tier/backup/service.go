@@ -248,7 +248,7 @@ func (s *Service) currentImage(ctx context.Context) (*metadata.Image, error) {
 	}
 	for _, result := range resp.(*kmsg.IncrementalAlterConfigsResponse).Resources {
 		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
-			return nil, fmt.Errorf("the controller, which may run an older release, rejected %s: %w", config.BackupSeries, err)
+			return nil, fmt.Errorf("the controller rejected %s: %w", config.BackupSeries, err)
 		}
 	}
 	img := s.cfg.Controller.Image()

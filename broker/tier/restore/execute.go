@@ -70,7 +70,7 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.recordStart(ctx, client, result); err != nil {
+	if err := p.recordStart(ctx, client); err != nil {
 		return nil, fmt.Errorf("record the start of the restore: %w", err)
 	}
 	c.copied = p.progress(target.Progress, result)

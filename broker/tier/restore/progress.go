@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/base/passing"
 	"odradek/broker/config"
 )
 
@@ -52,12 +51,6 @@ func (p *Plan) setNotes(ctx context.Context, client *kgo.Client, notes ...note) 
 
 type note = kmsg.IncrementalAlterConfigsRequestResourceConfig
 
-func (p *Plan) recordStart(ctx context.Context, client *kgo.Client, result *Result) error {
-	err := p.setNotes(ctx, client, note{Name: config.RestoreSource, Value: new(p.Source.String())}, note{Name: config.RestoreRunning, Value: new("true")})
-	if passing.IsRejection(err) {
-		p.recordsProgress = false
-		result.notef("The target may run an older release, and clients could create topics during the restore: %v.", err)
-		return nil
-	}
-	return err
+func (p *Plan) recordStart(ctx context.Context, client *kgo.Client) error {
+	return p.setNotes(ctx, client, note{Name: config.RestoreSource, Value: new(p.Source.String())}, note{Name: config.RestoreRunning, Value: new("true")})
 }

@@ -30,7 +30,7 @@ func ineffectiveACLs(c *Cluster) []Finding {
 	found := ExamineACLs(c.ACLs, len(with) > 0 || len(without) == 0)
 	if len(with) > 0 && len(without) > 0 {
 		found = append(found, Finding{Warning, "the ACLs for groups, including DENY rules, have no effect on " + nodes(without),
-			"Upgrade these nodes if they run an earlier release, and set " + config.GroupsClaim + " as on " + nodes(with)})
+			"Set " + config.GroupsClaim + " as on " + nodes(with)})
 	}
 	return found
 }

@@ -147,7 +147,7 @@ func (c *Cluster) probeQuorum(ctx context.Context, client *kgo.Client) {
 	defer cancel()
 	node := c.source
 	if c.Controller < 0 {
-		// Without an active controller, a node of an older release waits for one before it
+		// Without an active controller, a Kafka broker waits for one before it
 		// responds, which blocks the connection. Use a separate client for this request.
 		if separate, err := readonly.Clone(client); err == nil {
 			defer separate.Close()

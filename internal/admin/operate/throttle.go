@@ -43,7 +43,7 @@ func (t Throttle) Entity() string {
 // throttles that an operator has set.
 //
 // It stores a record of each change in the cluster's configuration (see undoRecord), so a Throttler
-// in another process can undo the change. Apache Kafka and earlier releases can't store these
+// in another process can undo the change. Apache Kafka can't store these
 // records. On such clusters, a Throttler only undoes its own changes and removes the throttles
 // selected with Adopt.
 type Throttler struct {
@@ -168,8 +168,7 @@ func (t *Throttler) set(ctx context.Context, s *resourceThrottles, values map[st
 	}
 	var err error
 	if s.storesUndo {
-		// This fails with INVALID_CONFIG if the record is too long, or if the node supports undo
-		// records but forwards the request to a controller of an older release.
+		// This fails with INVALID_CONFIG if the record is too long.
 		err = alterConfigs(ctx, t.Client, s.resource, append(changes, s.undo.change())...)
 	}
 	if !s.storesUndo || errors.Is(err, kerr.InvalidConfig) {

@@ -49,7 +49,7 @@ func SameValue(a, b string) bool {
 	return a == b || slices.Equal(items(a), items(b))
 }
 
-// Require is like permission.Require for an existing topic, and also works with earlier releases.
+// Require is like permission.Require for an existing topic, but counts no ACL on the cluster.
 func Require(ctx context.Context, client *kgo.Client, name string, operations ...kmsg.ACLOperation) error {
 	t, err := Authorized(ctx, client, name, kmsg.ACLOperationDescribe)
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {

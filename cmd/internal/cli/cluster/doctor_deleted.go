@@ -26,7 +26,7 @@ func (e *examination) deletedTopics(ctx context.Context) error {
 			return err
 		}
 		for _, t := range topics {
-			appended[t.ID] = appended[t.ID] || t.Appended // another node may lag, or run 0.7.0
+			appended[t.ID] = appended[t.ID] || t.Appended // another node may lag
 			switch {
 			case t.AwaitsAppend() && t.LiveAs != "":
 				displaced[t.ID] = doctor.Displaced{Name: t.LiveAs, FormerName: t.DisplacedFrom}

@@ -177,8 +177,7 @@ func fetchUpgradeStatus(ctx context.Context, client *kgo.Client) (*upgradeStatus
 	return status, nil
 }
 
-// queryNode queries a node for its supported levels and the cluster's finalized level. Release
-// Release 0.1.0 reports neither, and supports only metadata.Level42.
+// queryNode queries a node for its supported levels and the cluster's finalized level.
 func (s *upgradeStatus) queryNode(ctx context.Context, client *kgo.Client, node *upgradeNode) error {
 	ctx, cancel := context.WithTimeout(ctx, remote.QueryTimeout)
 	defer cancel()
@@ -243,18 +242,18 @@ func (s *upgradeStatus) show(out io.Writer) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	level, newest := metadata.LevelName(s.Level), metadata.LevelName(s.Newest)
-	fmt.Fprintf(out, "\nThe cluster's metadata.version is %s.\n", level)
+	newest := metadata.LevelName(s.Newest)
+	fmt.Fprintf(out, "\nThe cluster's metadata.version is %s.\n", metadata.LevelName(s.Level))
 	if feature, to := s.target(); feature == metadata.ShareVersion {
-		level, newest = fmt.Sprint(feature, " ", s.ShareLevel), feature+" "+to
+		newest = feature + " " + to
 	}
 	switch {
 	case s.isFinalized():
 		fmt.Fprintln(out, "That is the newest that its nodes know: there is nothing to finalize.")
 	case len(behind) > 0:
-		fmt.Fprintf(out, "Nodes can go back to the release of %s. To finalize %s, which brings %s, first start the new release on: node %s.\n", level, newest, s.newFeatures(), strings.Join(behind, ", "))
+		fmt.Fprintf(out, "Nodes can go back to the previous release. To finalize %s, which brings %s, first start the new release on: node %s.\n", newest, s.newFeatures(), strings.Join(behind, ", "))
 	default:
-		fmt.Fprintf(out, "Nodes can go back to the release of %s. All know %s, which brings %s. To finalize it, which can't be undone: odradek cluster upgrade finalize\n", level, newest, s.newFeatures())
+		fmt.Fprintf(out, "Nodes can go back to the previous release. All know %s, which brings %s. To finalize it, which can't be undone: odradek cluster upgrade finalize\n", newest, s.newFeatures())
 	}
 	return nil
 }

@@ -256,18 +256,12 @@ func isUnknownTopic(err error) bool {
 }
 
 // retireDisplaced records that no record of a displaced topic awaits an append, and deletes the topic.
-// Release 0.7.0 can't record that. The topic is then erased too, or it would seem to await one.
 func (u *undoer) retireDisplaced(ctx context.Context, t *keptTopic) error {
-	target := changes.Target{TopicID: t.ID}
-	_, err := changes.CallAny[any](ctx, u.client, changes.OpAppended, target)
-	unsupported := isUnknownCall(err)
-	if err != nil && !unsupported && !isUnknownTopic(err) {
+	_, err := changes.CallAny[any](ctx, u.client, changes.OpAppended, changes.Target{TopicID: t.ID})
+	if err != nil && !isUnknownTopic(err) {
 		return err
 	}
 	_, err = kadm.NewClient(u.client).DeleteTopic(ctx, t.currentName())
-	if unsupported && (err == nil || isUnknownTopic(err)) {
-		_, err = changes.CallAny[any](ctx, u.client, changes.OpErase, target)
-	}
 	if isUnknownTopic(err) {
 		return nil // a retry, or another tool has deleted it
 	}

@@ -2,12 +2,8 @@ package undo
 
 import (
 	"context"
-	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"odradek/broker/base/passing"
 	"odradek/broker/protocol/changes"
 )
 
@@ -17,19 +13,14 @@ func (a *appender) planClaim(ctx context.Context) error {
 		a.claim.Offsets = last.Offsets
 		addf(&a.Notes, "An earlier append of %s has stopped, and this one continues there.", a.source.currentName())
 	}
-	err := a.sendClaim(ctx, a.claim, true)
-	if isUnknownCall(err) {
-		addf(&a.Notes, "A node runs release 0.7.0, so nothing prevents a second append at the same time, and repeating an interrupted one starts from the beginning.")
-		return nil
-	}
-	return err
+	return a.sendClaim(ctx, a.claim, true)
 }
 
 // renewClaim records the progress, and excludes other appends for longer than a chunk may take.
 func (a *appender) renewClaim(ctx context.Context) error {
 	claim := a.claim
 	claim.Offsets = slices.Clone(a.copier.acknowledged)
-	if err := a.sendClaim(ctx, claim, false); err != nil && !isUnknownCall(err) {
+	if err := a.sendClaim(ctx, claim, false); err != nil {
 		return err
 	}
 	a.claim = claim
@@ -48,9 +39,4 @@ func (a *appender) releaseClaim(ctx context.Context) {
 func (a *appender) sendClaim(ctx context.Context, claim changes.Claim, validateOnly bool) error {
 	_, err := changes.CallAny[any](ctx, a.client, changes.OpClaim, changes.Target{TopicID: a.source.ID, Claim: &claim, ValidateOnly: validateOnly})
 	return err
-}
-
-// isUnknownCall reports whether a broker or a controller of release 0.7.0 has rejected a call about an append.
-func isUnknownCall(err error) bool {
-	return passing.IsRejection(err) && !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.ProducerFenced)
 }

@@ -61,7 +61,7 @@ func (t *keptTopic) isInterim() bool {
 
 // displacedName returns the name under which a topic makes way for t, or for an older one of its name.
 func (t *keptTopic) displacedName(id metadata.UUID) string {
-	return kept.DisplacedName(cmp.Or(t.DisplacedBase, t.Name), id)
+	return kept.DisplacedName(t.DisplacedBase, id)
 }
 
 // planInterim restores a topic as a displaced one, because an older topic gets or has its name.

@@ -43,7 +43,7 @@ func (u *undoer) keptTopics(ctx context.Context, q changes.KeptQuery) ([]*keptTo
 					byID[t.ID].Missing = append(byID[t.ID].Missing, int32(index))
 				}
 			}
-			byID[t.ID].Appended = byID[t.ID].Appended || t.Appended // a broker may lag, or run 0.7.0
+			byID[t.ID].Appended = byID[t.ID].Appended || t.Appended // a broker may lag
 			byID[t.ID].DisplacedBy = cmp.Or(byID[t.ID].DisplacedBy, t.DisplacedBy)
 			if known := byID[t.ID].Claim; known == nil || t.Claim != nil && t.Claim.RenewedMs > known.RenewedMs {
 				byID[t.ID].Claim = t.Claim
