@@ -1,5 +1,5 @@
 # Benchmark targets. The runner reads their variables from the environment, where make puts them.
-# docs/benchmarks.md lists those that all of its targets have.
+# `go doc ./bench/internal/runner` lists those that all of its targets have.
 
 WORKLOAD ?= default
 

@@ -67,6 +67,40 @@
 //
 // "age" in the cluster, such as {"headroom": 5}, makes a minute cover months; see [Age].
 //
+// # Generated plans
+//
+// Kinds of plan, and their variants, take turns, so that 100 consecutive seeds have almost every
+// kind of fault, operation and client. Most plans set some configuration keys to extreme values. At
+// least a quarter keep the default timeouts and election rules, with three replicas and
+// min.insync.replicas=2.
+//
+//   - An [Activity] finds the bugs that need two features at once. Its cluster, faults and steps
+//     are chosen independently. The members that its steps start are not in the history, so only
+//     the checks of responses judge them.
+//   - A mixed plan enables a random subset of the kinds of fault and client (swarm testing).
+//   - A plan with a focus combines the clients, buggify points and faults that one subsystem needs.
+//     It restarts no node while its other faults are active, because a restart would hide a bug
+//     that leaves the subsystem stuck.
+//   - A plan from the directory corpus repeats the faults of a stored plan that sets up one rare
+//     situation, and adds other clients, settings and faults.
+//   - A migration plan switches the clients to a second cluster, whose only faults are crashes, and
+//     to which only the checks of the switch apply.
+//   - About half of the plans with ACLs have a second tenant, which sends requests with extreme
+//     values to every API. No check is relaxed for them.
+//
+// Tests of a user's program, runs on real processes and explorations never get a focus, operator
+// faults or extreme settings. Aging does not cover the epochs of groups and of fetch sessions, and
+// delegation tokens are not simulated.
+//
+// "disk" in the cluster, such as {"cache_bytes": 524288, "read_latency": "1ms"}, limits each
+// broker's page cache. A read that misses it blocks only its own goroutine. A power loss empties
+// the cache, but a crash does not. Only plans with [DiskBounds] check how much a broker reads and
+// how long a write takes, because compaction and elections would fail such checks in others.
+//
+// To run a shrunk plan on Kafka, remove the parts that `odradek chaos --control` rejects, and the
+// segment.bytes keys of the cluster: with segments that small, Kafka does not create the topics of
+// its coordinators.
+//
 // # Phases
 //
 // In the calm phase, the cluster forms, topics are created and clients start. In the fault phase,

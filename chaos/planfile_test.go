@@ -19,7 +19,7 @@ func TestExampleInPackageCommentIsValid(t *testing.T) {
 	_, example, _ := strings.Cut(string(source), "//\t{\n")
 	example, _, found := strings.Cut(example, "//\t}\n")
 	if !found {
-		t.Fatal("doc.go has no example of a plan file, which docs/simulator.md refers to")
+		t.Fatal("doc.go has no example of a plan file, which docs/development.md refers to")
 	}
 	if _, err := ReadPlan(strings.NewReader("{" + strings.ReplaceAll(example, "//\t", "") + "}")); err != nil {
 		t.Errorf("the example is not a valid plan: %v", err)

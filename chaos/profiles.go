@@ -6,7 +6,21 @@ import (
 )
 
 // A Profile makes a client use the API versions, pipelining and retries of a widely used library.
-// The empty profile is franz-go with the newest versions. docs/workloads.md has the details.
+// The empty profile is franz-go with the newest versions.
+//
+//	profile     API versions        transaction version  fetch sessions  in flight        retries
+//	java-4      Kafka 4.3           2                    yes             5                unlimited
+//	java-3      Kafka 3.9           1                    yes             5                unlimited
+//	librdkafka  as librdkafka 2.15  1                    no              5                unlimited
+//	sarama      Kafka 2.8           1                    no              5; idempotent 1  3
+//
+// The last two columns apply only to producers without transactions. Unlike franz-go, an idempotent
+// producer with a profile also pipelines its first requests to a leader. A profile does not imitate
+// the library's timeouts, or its recovery from fatal errors.
+//
+// In transaction version 1, a request does not identify its transaction, so a delayed one can take
+// effect in the producer's next transaction, and commit only a part of it (KAFKA-17754). The checks
+// allow that only with version 1, after an EndTxn or TxnOffsetCommit got no response.
 type Profile string
 
 // The profiles.

@@ -1,10 +1,9 @@
 // Package sim runs a simulation. It builds the cluster and the clients of a plan (package chaos) as
 // guests on a simulated kernel (package host), injects the plan's faults, and checks the result.
-// docs/simulator.md has an overview and a glossary.
+// docs/development.md has an overview.
 //
 // Its subpackages:
 //
-//	result         the result of a simulation
 //	check          checks of metadata, logs, disks and processes
 //	check/answers  checks of every broker response
 //	faults         fault injection into the simulated cluster
@@ -19,6 +18,9 @@
 //	coverage       which broker code simulations reach, and which correlates with failures
 //	page           the HTML report
 //	requests       the log of all requests and responses
+//	vectors        scripted requests, with the responses that Kafka gave
+//	summary, why   explain a run, and find the moment that caused its failure
+//	services       a user's services file, with appbuild, compose and incidents
 //	app            assertions for a user's program in a simulation
 //	simtest        runs simulations of a user's program from a Go test
 //
@@ -50,10 +52,46 @@
 // (chaos.Trigger). A campaign lists the probes that no simulation reached, and a large campaign
 // fails if a required probe is among them.
 //
+// The clients of a plan send only valid requests, so each simulation also plays some scripts of
+// package vectors, against a separate node without faults. Any 28 consecutive seeds play all
+// scripts.
+//
+// # Progress
+//
+// After the faults, the run waits for these in turn: elections, replication and reassignments; the
+// requests of producers and operators; consumers, groups and mirrors; the final read; and
+// transactions, repairs, retention, compaction and uploads.
+//
+// Each piece of pending work has a time limit of six seconds (40 on real processes), plus any delay
+// that the cluster's settings allow. In plans without extreme settings or quotas, the work must
+// finish within that limit. In the others, it must advance within the limit, and finish within two
+// minutes. So must the backlogs of a consumer, of the log cleaner and of a throttled move between
+// directories, in every plan.
+//
+// When work misses its limit, the run looks for an excuse. For example, a partition may stay
+// offline after some faults. The run then requests an unclean election, as an operator would, and
+// requires the partition to recover. An excuse covers only the affected partition or client.
+//
 // # What is not checked
 //
 // A consumer may see the high watermark decrease when the leader changes, because replicas learn it
 // at different times. Without a canary, progress of writes is checked per topic, not per partition;
 // progress of reads is checked for both. Brokers report only the state of partitions; their
 // registrations and configurations are compared as entries of the metadata log.
+//
+// Retention and compaction need not finish in plans with wrong clocks. If a topic's settings
+// change, the last ones that the brokers report decide. The writes of different transactions may
+// interleave, and share groups may repeat and reorder records, because Kafka allows both.
+//
+// # The engine
+//
+// Guests run on wazero, which compiles them to machine code once per build. Each process reserves 8
+// GiB of address space. Package reloop, which rewrites a guest's control flow, and the patches in
+// engine each make guests about twice as fast, without changing a run.
+//
+// A guest runs through more machine code than a core's cache holds, so its speed depends on the
+// size of the code, on taken jumps, and on the work per message. No function dominates. Settings of
+// the garbage collector, huge pages and profile-guided optimization make no measurable difference.
+// To profile guests, use `perf record` with wazero's symbols (`go build -tags perfmap`). To compare
+// two builds, run them at the same time with `--jobs 1` each.
 package sim

@@ -13,7 +13,7 @@ import "fmt"
 //
 // It gets no further levels. Tools read the number as Kafka's, and would assume features that the
 // node lacks. Gate a new kind or layout of record by a feature with a name of our own instead; see
-// "A new on-disk format" in docs/extending.md.
+// "A new on-disk format" in docs/development.md.
 const MetadataVersion = "metadata.version"
 
 // The levels of MetadataVersion. The numbers are in Kafka's range, but what they add is our own.

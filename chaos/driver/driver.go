@@ -1,5 +1,21 @@
 // Package driver runs the external command through which `odradek chaos` and `odradek bench` control
-// the nodes of any Kafka-compatible cluster on this machine. docs/chaos.md specifies the command.
+// the nodes of any Kafka-compatible cluster on this machine. docs/development.md specifies the command.
+//
+// A run of `odradek chaos` with a driver differs from one with odradek's own nodes:
+//
+//   - It first verifies each node's ID, advertised port and process, because faults would miss a
+//     node that is not as expected. The nodes advertise the addresses of the run's relays, and use
+//     them for the quorum's voters.
+//   - A generated plan uses only the faults and group types that the driver supports, and only
+//     settings that Kafka has. Its producers use acks=all, and its group members leave cleanly. A
+//     plan file that needs more is rejected.
+//   - A node that is still shutting down when its stop fault ends is killed. After the last
+//     restart, the cluster gets twice as long as its first start took to heal, plus a broker
+//     session timeout.
+//   - As with --target, share groups need not make progress, and a fetch response may contain
+//     records beyond the high watermark that it reports.
+//   - If no fault reached a node, the verdict is unknown. A failed run prints the events that led
+//     to its most serious violation, and writes the others to violations.txt in its directory.
 package driver
 
 import (

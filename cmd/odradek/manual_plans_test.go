@@ -14,7 +14,7 @@ import (
 
 const plansIntroduction = `# Plans
 
-A *plan* specifies a cluster, its clients and a schedule of faults. A [simulation](simulator.md) generates one from its seed, or reads it from a file; §chaos/doc.go§ describes the format. This page is generated from §chaos/mix.go§ and §chaos/parts.go§ by §make docs§. Its shares are those of the %d seeds from %d on, with the default duration.
+A *plan* specifies a cluster, its clients and a schedule of faults. A [simulation](development.md#simulations) generates one from its seed, or reads it from a file; §chaos/doc.go§ describes the format. This page is generated from §chaos/mix.go§ and §chaos/parts.go§ by §make docs§. Its shares are those of the %d seeds from %d on, with the default duration.
 
 ## Kinds of plan
 The seed decides the kind of its plan, and §odradek sim --seed N§ prints it. Odd seeds have an activity, and the other kinds take turns on the even ones.
@@ -30,7 +30,7 @@ A *part* is a field of a plan file. A simulation runs all parts, but other runs 
 - *rejected*: a plan file with that part is rejected, and the error names the part.
 - *replaced*: your cluster, your faults or your program take its place, so the part is also dropped from a plan file.
 
-A generated plan drops both, and a run on real processes prints their names. [§--control§](chaos.md#another-broker) accepts the same parts as §odradek chaos§.
+A generated plan drops both, and a run on real processes prints their names. [§--control§](development.md#another-broker) accepts the same parts as §odradek chaos§.
 
 | part | seeds | §chaos§ | §chaos --target§ | §sim --app§ | §chaos --app§ |
 |---|--:|---|---|---|---|

@@ -20,7 +20,7 @@ A scenario is a named fault plan. Some reproduce failures that published analyse
 | §bin/odradek sim --scenario power-loss --report /tmp/power-loss.html§ | with an HTML report that shows nodes, leaders, faults and clients over time |
 | §bin/odradek chaos --scenario crash-all§ | on real processes, if they support the scenario's faults |
 
-Every scenario should end with §verdict=pass§. That means that the usual [checks](simulator.md#what-is-checked) have passed, and that the cluster behaved as the scenario's section below expects. §sim/scenarios_test.go§ runs all scenarios. To change a scenario, write its plan to a file with §--write-plan§, and run that with §--plan§.
+Every scenario should end with §verdict=pass§. That means that the usual [checks](development.md#what-is-checked) have passed, and that the cluster behaved as the scenario's section below expects. §sim/scenarios_test.go§ runs all scenarios. To change a scenario, write its plan to a file with §--write-plan§, and run that with §--plan§.
 
 `
 

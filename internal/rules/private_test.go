@@ -29,13 +29,13 @@ func privateNumber(spec *ast.ValueSpec) (n int64, ok bool) {
 }
 
 func TestPrivateNumbersAreListed(t *testing.T) {
-	const page = "docs/private-protocol.md"
+	const page = "broker/protocol/private/doc.go"
 	text, err := os.ReadFile("../../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	listed := map[string]int64{}
-	for _, row := range regexp.MustCompile("(?m)^\\| (\\S+) \\| `(\\S+)` ").FindAllStringSubmatch(string(text), -1) {
+	for _, row := range regexp.MustCompile(`(?m)^//\t(\S+) +(\S+), since `).FindAllStringSubmatch(string(text), -1) {
 		listed[row[2]], _ = strconv.ParseInt(row[1], 0, 64) // a malformed number matches no constant
 	}
 	for _, s := range sources(t) {
@@ -50,7 +50,7 @@ func TestPrivateNumbersAreListed(t *testing.T) {
 			if n, ok := privateNumber(spec); ok {
 				name := s.pkg + "." + spec.Names[0].Name
 				if listed[name] != n {
-					t.Errorf("%s needs a row for `%s` with the number %d", page, name, n)
+					t.Errorf("%s needs a row for %s with the number %d", page, name, n)
 				}
 				delete(listed, name)
 			}

@@ -1,12 +1,5 @@
 //go:build linux
 
-// Command runner runs the benchmarks that have rounds and a report. Its argument is the name of a
-// make target, such as bench-peer, and it reads that target's variables from the environment. It
-// needs Linux, and runs from the root of the repository. docs/benchmarks.md describes its method.
-//
-// Each target is a suite, which has a table of rows. A row is an experiment, which is measured in
-// rounds on several sides: odradek, another build, Kafka, or a bare process. To add a row, add an
-// entry to the table in its suite's file.
 package main
 
 import (

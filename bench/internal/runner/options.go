@@ -22,7 +22,7 @@ const odradek, kafka, baseline, bare = results.Odradek, results.Kafka, results.B
 // unsupported is the default of a common variable that a suite rejects.
 const unsupported = "-"
 
-// commonDefaults has the variables of all suites. docs/benchmarks.md describes them.
+// commonDefaults has the variables of all suites. The package comment describes them.
 var commonDefaults = map[string]string{
 	"PROGRAM": "bin/odradek", "PEER": "compat/kafka", "BASELINE": "", "CLUSTERS": "", "PORT": "24600", "KEEP": "", "PUBLISH": "",
 	"ROWS": "", "SIDES": "", "AGAIN": "", "ROUNDS": "3", "TRIES": "3", "SCALE": "1", "WARMUP": "30", "WARMUP_MAX": "300", "TIMEOUT": "1h",

@@ -16,6 +16,8 @@
 // as production.
 //
 // That switch, the violation handler and the violation counts are global to the process.
+//
+// An assertion that cannot read the data that it needs, or finds that data damaged, is skipped.
 package invariant
 
 import (

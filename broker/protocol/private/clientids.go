@@ -1,5 +1,3 @@
-// Package private defines the client IDs of nodes. docs/private-protocol.md lists the other additions
-// to Kafka's protocol.
 package private
 
 import (

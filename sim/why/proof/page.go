@@ -16,7 +16,7 @@ Generated on %s. The section of each bug names the commit at which it was measur
     make mutants-why PUBLISH=why.md
 
 Each row is a known bug (sim/mutants). The failing run is the first seed that finds it with ` + "`--for %v`" + `. ` +
-	"[`--why`](../../docs/debugging.md#find-the-moment-that-caused-a-failure)" + ` then ran with its default limit of %d branches. The column "runs" counts them; each moment takes one more run, for its events.
+	"[`--why`](../../docs/development.md#find-the-moment-that-caused-a-failure)" + ` then ran with its default limit of %d branches. The column "runs" counts them; each moment takes one more run, for its events.
 
 The true cause is defined in two ways that do not use --why:
 
