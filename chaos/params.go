@@ -33,8 +33,7 @@ type Params struct {
 	Dir    int      `json:"dir,omitempty"`    // counted from 1
 
 	Segments string `json:"segments,omitempty"` // which segments of a log are deleted
-	// NewContainer discards the values that the node has left in its machine's memory. Without
-	// NewFiles, it stands for a snapshot that is rolled back without a declaration.
+	// NewContainer without NewFiles stands for a snapshot that is rolled back without a declaration.
 	NewContainer bool `json:"new_container,omitempty"`
 	// NewFiles restores a backup as new files, like cp, instead of rolling back a snapshot.
 	NewFiles bool   `json:"new_files,omitempty"`

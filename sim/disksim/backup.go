@@ -1,7 +1,6 @@
 package disksim
 
 import (
-	"maps"
 	"math/rand/v2"
 	"slices"
 )
@@ -16,11 +15,11 @@ func (d *Disk) Copy(rng *rand.Rand) *Disk {
 	return c
 }
 
-// Restored returns a disk that has the files of backup, but the boot ID, mount ID and runtime values of
-// d. This simulates an operator who copies a backup over the files of d's machine.
+// Restored returns a disk that has the files of backup, but the boot ID and mount ID of d.
+// This simulates an operator who copies a backup over the files of d's machine.
 func (d *Disk) Restored(backup *Disk, rng *rand.Rand) *Disk {
 	c := backup.Copy(rng)
-	c.boots, c.bootTag, c.mounts, c.runtime = d.boots, d.bootTag, d.mounts, maps.Clone(d.runtime)
+	c.boots, c.bootTag, c.mounts = d.boots, d.bootTag, d.mounts
 	c.nextID = max(c.nextID, d.nextID)
 	return c
 }

@@ -65,9 +65,8 @@ type Disk struct {
 	boots    uint64
 	mounts   int // number of mounts since the last boot
 	bootTag  uint64
-	runtime  map[string]string // see RuntimeValue
-	syncs    uint64            // number of syncs started
-	used     int64             // bytes in allocated blocks
+	syncs    uint64 // number of syncs started
+	used     int64  // bytes in allocated blocks
 	journal  []change
 	open     []*File
 
@@ -95,7 +94,6 @@ func (d *Disk) PowerOn() {
 	d.boots++
 	d.bootTag = d.rng.Uint64()
 	d.mounts = 1
-	d.runtime = map[string]string{}
 }
 
 // BootID returns an ID that changes whenever the machine boots.
@@ -103,15 +101,6 @@ func (d *Disk) BootID() string { return fmt.Sprintf("%d-%016x", d.boots, d.bootT
 
 // MountID returns an ID that changes whenever the file system is remounted within one boot.
 func (d *Disk) MountID() string { return fmt.Sprint(d.mounts) }
-
-// RuntimeValue returns the value that a key was given since the machine booted, or an empty string.
-func (d *Disk) RuntimeValue(key string) string { return d.runtime[key] }
-
-// SetRuntimeValue keeps a value in the machine's memory, where no backup includes it.
-func (d *Disk) SetRuntimeValue(key, value string) { d.runtime[key] = value }
-
-// DiscardRuntimeValues deletes all of them.
-func (d *Disk) DiscardRuntimeValues() { clear(d.runtime) }
 
 // Used returns the bytes allocated to all files.
 func (d *Disk) Used() int64 { return d.used }

@@ -36,9 +36,6 @@ func (t *Target) Restore(act chaos.Act) error {
 		n.Crash()
 		if backup := t.disks.backups[n]; backup != nil && !t.disks.foreign[n] {
 			t.putDisk(n, n.Disk().Restored(backup, t.diskGenerator()))
-			if act.Fault.Params.NewContainer {
-				n.Disk().DiscardRuntimeValues()
-			}
 			if act.Fault.Params.NewFiles {
 				n.Disk().RenumberFiles()
 			}

@@ -72,8 +72,6 @@ var calls = []call{
 	{wasiModule, clockCall, "iIi", nil, nil}, // clockTimeGet has its own fast path
 	{extensionModule, "resolve", "iiiii", nil, resolve},
 	{extensionModule, "signals", "i", nil, signals},
-	{extensionModule, "runtime_value", "iiiii", nil, runtimeValue},
-	{extensionModule, "set_runtime_value", "iiii", nil, setRuntimeValue},
 	{extensionModule, "name_server", "i", nil, nameServer},
 	{extensionModule, "read_at", "iiiIii", always(Reads), readAt},
 }

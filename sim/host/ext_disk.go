@@ -19,26 +19,6 @@ func mountID(p *process, s []uint64) errno {
 	return p.putText(s[0], s[1], s[2], p.node.disk.MountID())
 }
 
-// runtimeValue(key, keyLength, buffer, size, &length) returns a value from the machine's memory.
-func runtimeValue(p *process, s []uint64) errno {
-	key, ok := p.text(s[0], s[1])
-	if !ok {
-		return errFault
-	}
-	return p.putText(s[2], s[3], s[4], p.node.disk.RuntimeValue(key))
-}
-
-// setRuntimeValue(key, keyLength, value, valueLength) keeps a value until the machine boots.
-func setRuntimeValue(p *process, s []uint64) errno {
-	key, keyOK := p.text(s[0], s[1])
-	value, valueOK := p.text(s[2], s[3])
-	if !keyOK || !valueOK {
-		return errFault
-	}
-	p.node.disk.SetRuntimeValue(key, value)
-	return errOK
-}
-
 // lock(fd) locks an open file until it is closed, or fails with EAGAIN.
 func lock(p *process, s []uint64) errno {
 	p.args.a = s[0]
