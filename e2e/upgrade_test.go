@@ -25,6 +25,7 @@ import (
 
 	"odradek/broker/base/ports"
 	"odradek/broker/base/testutil"
+	"odradek/broker/protocol/admintest"
 	"odradek/compat/released"
 )
 
@@ -365,7 +366,7 @@ func (c *mixedCluster) useFeatures(t *testing.T) {
 	cl := c.client(t, kgo.DefaultProduceTopic("upgraded"), kgo.TransactionalID("upgraded"))
 	defer cl.Close()
 	admin, ctx, value := kadm.NewClient(cl), t.Context(), func(s string) *string { return &s }
-	_, err := admin.CreateTopic(ctx, 2, 3, map[string]*string{"retention.ms": value("-1"), "compression.type": value("zstd")}, "upgraded")
+	err := admintest.CreateTopic(ctx, cl, admintest.Topic("upgraded", 2, 3, "retention.ms=-1", "compression.type=zstd"))
 	if err == nil {
 		err = cl.BeginTransaction()
 	}
