@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +9,7 @@ import (
 	"odradek/broker/api"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/private"
 	"odradek/broker/record"
 	"odradek/broker/txn"
 	"odradek/broker/txn/enlist"
@@ -39,7 +39,7 @@ func (b *Broker) openTransactions() {
 		LoadBytes: int(c.LoadBytes), CommitTimeout: b.node.Groups.CommitTimeout, Codec: record.None,
 		Logger: b.loggers.Logger("transactions"),
 	})
-	clientID := fmt.Sprintf(api.CoordinatorClientID, b.node.ID)
+	clientID := private.Transactions.ClientID(b.node.ID)
 	t.sender = markers.New(markers.Config{
 		NodeID: b.node.ID, Net: b.nodesNet, ClientID: clientID, Image: b.controller.Image,
 		// b.handler is created later, but before any transaction can end.

@@ -32,7 +32,7 @@ type markerSource struct {
 // has since used a newer connection. Requests of administrators are never superseded.
 func (m *markerConnections) track(c call, img *metadata.Image) (superseded func() bool) {
 	source, id := markerSource{listener: c.peer.ListenerName}, c.peer.ConnectionID
-	if _, err := fmt.Sscanf(c.ClientID, CoordinatorClientID, &source.node); err != nil || img.Brokers[source.node] == nil {
+	if _, err := fmt.Sscanf(c.ClientID, string(private.Transactions), &source.node); err != nil || img.Brokers[source.node] == nil {
 		return neverSuperseded
 	}
 	m.mu.Lock()
@@ -55,7 +55,3 @@ func neverSuperseded() bool { return false }
 func electedSince(topic *metadata.Topic, index int32, leaderEpoch int64) bool {
 	return topic != nil && topic.Partition(index) != nil && int64(topic.Partition(index).LeaderEpoch) > leaderEpoch
 }
-
-// CoordinatorClientID is the format of the client ID with which a node sends transaction markers.
-// Its argument is the node's ID.
-const CoordinatorClientID = private.TransactionsFormat

@@ -13,27 +13,22 @@ const Commands = "odradek-cli"
 // connection's client ID, whose argument is the node's ID. Other releases rely on these values.
 type Purpose string
 
-// TransactionsFormat is untyped, because package api exports it as such.
-const TransactionsFormat = "node-%d-transactions"
-
 // The purposes.
 const (
 	Login        Purpose = "node-%d"
 	Replication  Purpose = "replica-%d"
 	Ping         Purpose = "odradek-node-%d"
-	Transactions Purpose = TransactionsFormat
+	Transactions Purpose = "node-%d-transactions"
 	ShareState   Purpose = "broker-%d"
 	Lag          Purpose = "node-%d-lag"
 	Repair       Purpose = "node-%d-repair"
 	Backup       Purpose = "node-%d-backup"
-
-	formerRepair Purpose = "repair-%d"
 )
 
 // ClientID returns the client ID that a node uses for the purpose.
 func (p Purpose) ClientID(node int32) string { return fmt.Sprintf(string(p), node) }
 
-// IsNode reports whether a client ID is exactly that of a node of any release. Any client can use such
+// IsNode reports whether a client ID is exactly that of a node. Any client can use such
 // an ID, so it grants no permission.
 func IsNode(clientID []byte) bool {
 	const digits = "0123456789"
@@ -42,7 +37,7 @@ func IsNode(clientID []byte) bool {
 		return false
 	}
 	before, after := clientID[:start], bytes.TrimLeft(clientID[start:], digits)
-	for _, p := range [...]Purpose{Replication, Ping, Transactions, ShareState, Lag, Repair, Backup, Login, formerRepair} {
+	for _, p := range [...]Purpose{Replication, Ping, Transactions, ShareState, Lag, Repair, Backup, Login} {
 		if prefix, suffix, _ := strings.Cut(string(p), "%d"); string(before) == prefix && string(after) == suffix {
 			return true
 		}
