@@ -5,9 +5,9 @@ TESTS_WITH = $$(grep -rl --include='*_test.go' --exclude-dir=bin --exclude-dir=t
 FUZZTIME ?= 10s
 
 # The targets after --waiting mostly wait for timers and other programs, so they run alongside the rest.
-CI_TARGETS := lint race test-long
-CI_WAITING := --waiting kafka-tests-ci compat-nojava e2e
-RELEASE_TARGETS := counts regression-pairs upgrade-test migration-test tiering-test examples-test metrics-test console-test keycloak-test package-test container-test arm64-test vulncheck
+CI_TARGETS := lint race-core
+CI_WAITING := --waiting test-manual compat-nojava e2e
+RELEASE_TARGETS := race test-long kafka-tests-ci counts regression-pairs upgrade-test migration-test tiering-test examples-test metrics-test console-test keycloak-test package-test container-test arm64-test vulncheck
 
 test-ci: build ## run what CI runs after make test, and list the results; installs the Debian packages that it needs
 	@.ci/targets $(CI_TARGETS) $(CI_WAITING)
@@ -16,10 +16,20 @@ test-release: build ## run the tests of what rarely changes, and list the result
 	@.ci/targets $(RELEASE_TARGETS)
 
 test-all: build ## run the targets of make test-ci and make test-release
-	@.ci/targets $(CI_TARGETS) $(RELEASE_TARGETS) $(CI_WAITING)
+	@.ci/targets $(filter-out race-core test-manual,$(CI_TARGETS) $(RELEASE_TARGETS) $(CI_WAITING))
+
+# $(call LONG_TESTS,DIRECTORIES) runs the tests there that make test skips or shortens.
+LONG_TESTS = packages=$(1); $(GO_TEST) -run "$$(.ci/long-tests $$packages)" $$packages
 
 test-long: build ## run the tests that make test skips or shortens, such as the regression plans
-	packages=$(call TESTS_WITH,testing.Short); $(GO_TEST) -run "$$(.ci/long-tests $$packages)" $$packages
+	$(call LONG_TESTS,$(call TESTS_WITH,testing.Short))
+
+test-manual: build ## run the part of test-long that follows the manual: the tour, the recipes, the runbook and the tutorials
+	$(call LONG_TESTS,"./cmd/odradek ./broker/brokertest ./sim/simtest")
+
+# A build with the race detector shares nothing with the others, so CI compiles only the broker for it.
+race-core: bin/go.work ## run the tests of a node, and of its concurrent layers, under the race detector
+	$(GO_TEST_SHORT) -race ./broker ./broker/controller ./broker/replica ./broker/server ./broker/coord ./broker/share
 
 # The tests of cmd and chaos mostly wait, so they must not be the last to start. Package chaos itself
 # starts no goroutine, and takes minutes under the race detector.
@@ -32,8 +42,6 @@ stress: build ## repeat the short tests of changed packages under CPU load, with
 
 properties: bin/go.work ## run property tests with new random seeds (make test always uses the same): CHECKS=1000
 	RAPID_SEED=0 $(GO_TEST) -count=1 $$(go list -f '{{$$p := .ImportPath}}{{range .TestImports}}{{if eq . "odradek/broker/base/steady"}}{{$$p}}{{end}}{{end}}{{range .XTestImports}}{{if eq . "odradek/broker/base/steady"}}{{$$p}}{{end}}{{end}}' ./...) -rapid.checks=$(or $(CHECKS),1000)
-
-drawn: properties ## deprecated name of make properties
 
 fuzz-corpora: bin/go.work ## run every fuzz target on its seed corpus
 	$(GO_TEST) -run '^Fuzz' $(call TESTS_WITH,^func Fuzz)

@@ -2,8 +2,8 @@
 
 # The groups of make help, as TITLE=PATTERN. A target is listed in the first group whose pattern matches its name.
 HELP_GROUPS := Build and install=help|build|install|uninstall|release|docs|clean;$\
-  Simulate and run=sim|sims|regression.*|safeguards|found|mutants.*|chaos|cluster;$\
-  Test=test|test-.*|check|lint|race|stress|properties|drawn|fuzz.*|vulncheck|counts;$\
+  Simulate and run=sim|sims|regression.*|safeguards|mutants.*|chaos|cluster;$\
+  Test=test|test-.*|check|lint|race.*|stress|properties|fuzz.*|vulncheck|counts;$\
   Test end to end=e2e|day-two|scale|.*-test|console-images;$\
   Check compatibility with Kafka=compat.*|differential.*|franz-go|kafka-.*;$\
   Measure=bench.*|lasting-faults|growth|speed;$\

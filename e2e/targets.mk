@@ -2,14 +2,15 @@
 
 SHOTS ?= /tmp/odradek-pages
 
+# TestRollingUpgrade builds the previous release, and is left to upgrade-test.
 e2e: build ## test real clusters, plain and secured, with kcat (installed if missing) and franz-go: RUN=pattern of tests
 	@command -v kcat >/dev/null || { apt-get update -q && apt-get install -y -q kcat; }
-	$(GO_TEST) -tags e2e -count 1 -v $(if $(RUN),-run '$(RUN)') ./e2e
+	$(GO_TEST) -tags e2e -count 1 -v $(if $(RUN),-run '$(RUN)',-skip '^TestRollingUpgrade$$') ./e2e
 
 day-two: build ## run an operator's tasks under load: add, remove and replace nodes, change the quorum, restart, upgrade and downgrade
-	$(GO_TEST) -tags e2e -count 1 -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e -all-releases
+	$(GO_TEST) -tags e2e -count 1 -v -run '^(TestDayTwo|TestRollingUpgrade)$$' ./e2e
 
-upgrade-test: build ## open, extend and reopen the data of every release, and upgrade a cluster from each release and back under load
+upgrade-test: build ## open, extend and reopen the data of every release, upgrade a cluster from the previous release and back under load, and a stopped one from each other
 	$(GO_TEST) -count 1 -run '^TestDataOfReleases' ./compat/released
 	$(GO_TEST) -tags e2e -count 1 -v -run '^TestRollingUpgrade$$' ./e2e -all-releases
 

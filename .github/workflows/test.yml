@@ -20,16 +20,11 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
           go-version: "1.27"
           cache: false
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: "25"
       - uses: actions/setup-node@v5
         with:
           node-version: "26"
@@ -48,7 +43,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0
+          fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
