@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"strings"
 	"time"
+
+	"odradek/broker/base/bootstrap"
 )
 
 // newInstance configures the app from its command line, for a run against a real cluster. It is the
@@ -17,7 +18,7 @@ func newInstance(func()) (*App, error) {
 	servers := flag.String("bootstrap-server", "127.0.0.1:9092", "comma-separated bootstrap servers, as host:port")
 	flag.Parse()
 	return &App{
-		Instance: 1, Instances: 1, Args: flag.Args(), Seeds: strings.Split(*servers, ","), healed: time.Now(),
+		Instance: 1, Instances: 1, Args: flag.Args(), Seeds: bootstrap.Servers(*servers), healed: time.Now(),
 		dial: (&net.Dialer{}).DialContext,
 		report: func(line Line) {
 			if !line.OK && line.Kind != Sometimes {

@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"odradek/broker/base/bootstrap"
 	"odradek/broker/config"
 	"odradek/broker/env"
 	"odradek/broker/protocol/private"
@@ -154,7 +155,7 @@ func defaultConfigFile() string {
 // Open returns the cluster that a client configuration describes, and writes the configuration's
 // warnings to warnings. file may be empty. Properties in extra override the file.
 func Open(file string, servers []string, warnings io.Writer, extra ...config.Property) (*Cluster, error) {
-	r := &Cluster{Servers: servers, file: file, network: newCachingNet(), Settings: map[string]string{}}
+	r := &Cluster{Servers: bootstrap.Servers(servers...), file: file, network: newCachingNet(), Settings: map[string]string{}}
 	var settings []config.Property
 	var err error
 	if file != "" {
@@ -173,6 +174,7 @@ func Open(file string, servers []string, warnings io.Writer, extra ...config.Pro
 	if err != nil {
 		return nil, err
 	}
+	client.Servers = bootstrap.Servers(client.Servers...)
 	r.Config = client
 	switch {
 	case client.Login != nil:

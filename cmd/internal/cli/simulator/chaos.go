@@ -155,14 +155,14 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 	if plan.ResumeWithin > 0 && skipped > 0 {
 		return fmt.Errorf("a plan with resume_within needs all its faults, but this run can only inject %v, without triggers", proc.Kinds(o.hosts))
 	}
-	options := proc.Options{Dir: o.dir, Hosts: o.hosts, Target: o.target}
+	options := proc.Options{Dir: o.dir, Hosts: o.hosts}
 	if o.target != nil {
 		cluster, err := remote.FromFlags(command, o.target)
 		if err != nil {
 			return err
 		}
-		options.Dial, options.ClientOptions = cluster.Dial, cluster.Options()
-		foreign, err := proc.Survey(command.Context(), o.target, options.ClientOptions...)
+		options.Target, options.Dial, options.ClientOptions = cluster.Servers, cluster.Dial, cluster.Options()
+		foreign, err := proc.Survey(command.Context(), options.Target, options.ClientOptions...)
 		if err != nil {
 			return cluster.Explain(err)
 		}
