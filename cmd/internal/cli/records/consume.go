@@ -185,6 +185,8 @@ func (o *consumeOptions) decodeFirst(ctx context.Context, codec *serde.Codec) {
 
 // configure completes the options with the client configuration.
 func (o *consumeOptions) configure(command *cobra.Command, r *remote.Cluster) (err error) {
+	// These keys turn a read into a write: they commit offsets, replace a member or create a topic.
+	r.IgnoreInDefaultFile(command, "group.id", "group.instance.id", remote.AutoCreateKey)
 	used := []string{remote.AutoCreateKey, "isolation.level", "auto.offset.reset", "client.rack", "enable.auto.commit"}
 	if o.partition < 0 && !slices.ContainsFunc(grouplessFlags, command.Flags().Changed) {
 		o.group, used = r.Setting(command, "group", "group.id"), append(used, "group.id", "group.instance.id")

@@ -120,6 +120,17 @@ func (r *Cluster) Setting(command *cobra.Command, name, key string) string {
 	return flag.Value.String()
 }
 
+// IgnoreInDefaultFile removes keys from Settings unless the command line has set them, or has named
+// their file. The default file may be an application's, which the user does not have in mind.
+func (r *Cluster) IgnoreInDefaultFile(command *cobra.Command, keys ...string) {
+	properties, _ := commandProperties(command) // FromFlags has already validated them.
+	for _, key := range keys {
+		if r.isDefaultFile && !slices.ContainsFunc(properties, func(p config.Property) bool { return p.Key == key }) {
+			delete(r.Settings, key)
+		}
+	}
+}
+
 // WarnUnused warns about keys of --command-property that have no effect. used lists the keys that
 // the command supports besides connection settings.
 func (r *Cluster) WarnUnused(command *cobra.Command, used ...string) {
