@@ -88,10 +88,20 @@ func (c *Controller) witness(node int32, incarnation metadata.UUID) probeResult 
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), witnessProbeTimeout)
 	defer cancel()
+	go func() {
+		select {
+		case <-c.closing:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
 	renewed := c.listener.RenewOffer(broker.DirectoryID) // for a node without a reachable address
 	result := probe(ctx, c.cfg.Net, broker, witnessProbeTimeout)
 	if (result == probeSilent || result == probeRefused) && renewed(ctx) {
 		return probeAlive
+	}
+	if c.isClosing() {
+		return probeInconclusive // the wait for an offer may have ended early
 	}
 	if result == probeSilent && c.raft.LeaderAddress() == broker.ControllerAddress && time.Since(c.raft.LastContact()) < probeTimeout {
 		return probeInconclusive // only new connections are slow, or fail
