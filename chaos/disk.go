@@ -10,9 +10,18 @@ import (
 // Disk limits the page cache of each simulated broker, and sets the cost of the reads that miss it.
 // A power loss empties the cache, and the crash of a process does not.
 type Disk struct {
-	CacheBytes         int64    `json:"cache_bytes"`
-	ReadLatency        Duration `json:"read_latency"`
-	ReadBytesPerSecond int64    `json:"read_bytes_per_second"`
+	CacheBytes         int64     `json:"cache_bytes"`
+	ReadLatency        Duration  `json:"read_latency"`
+	ReadBytesPerSecond int64     `json:"read_bytes_per_second"`
+	Queue              DiskQueue `json:"queue,omitzero"`
+}
+
+// DiskQueue makes a disk serve its syncs and writebacks one after the other. While it has more than
+// Depth of such work left, all writes to it wait. The zero value serves them all at once.
+type DiskQueue struct {
+	Depth          Duration `json:"depth"`
+	SyncLatency    Duration `json:"sync_latency"`
+	BytesPerSecond int64    `json:"bytes_per_second"`
 }
 
 // DiskBounds limit the cost of stored data during the fault phase. They hold only for suitable faults
@@ -59,6 +68,11 @@ func (p *Plan) checkDisk() error {
 		return fmt.Errorf("cluster.disk: read_latency must be between 0 and 1m, got %s", d.ReadLatency)
 	case d.ReadBytesPerSecond < 1:
 		return fmt.Errorf("cluster.disk: read_bytes_per_second must be at least 1, got %d", d.ReadBytesPerSecond)
+	case d.Queue == DiskQueue{}:
+	case min(d.Queue.Depth, d.Queue.SyncLatency) < 0 || max(d.Queue.Depth, d.Queue.SyncLatency).D() > time.Minute:
+		return fmt.Errorf("cluster.disk.queue: depth and sync_latency must be between 0 and 1m, got %s and %s", d.Queue.Depth, d.Queue.SyncLatency)
+	case d.Queue.BytesPerSecond < 1:
+		return fmt.Errorf("cluster.disk.queue: bytes_per_second must be at least 1, got %d", d.Queue.BytesPerSecond)
 	}
 	return nil
 }

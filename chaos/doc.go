@@ -94,8 +94,9 @@
 //
 // "disk" in the cluster, such as {"cache_bytes": 524288, "read_latency": "1ms"}, limits each
 // broker's page cache. A read that misses it blocks only its own goroutine. A power loss empties
-// the cache, but a crash does not. Only plans with [DiskBounds] check how much a broker reads and
-// how long a write takes, because compaction and elections would fail such checks in others.
+// the cache, but a crash does not. Its "queue" makes syncs compete with each other and with writes
+// ([DiskQueue]). Only plans with [DiskBounds] check how much a broker reads and how long a write
+// takes, because compaction and elections would fail such checks in others.
 //
 // To run a shrunk plan on Kafka, remove the parts that `odradek chaos --control` rejects, and the
 // segment.bytes keys of the cluster: with segments that small, Kafka does not create the topics of

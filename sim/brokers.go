@@ -31,6 +31,7 @@ func (r *run) addBroker(number int) (n *host.Node, err error) {
 	if d := r.plan.Cluster.Disk; d != nil {
 		params := n.Disk().Params()
 		params.Cache = disksim.Cache{Bytes: d.CacheBytes, Latency: d.ReadLatency.D(), BytesPerSecond: d.ReadBytesPerSecond}
+		params.Queue = disksim.Queue{Depth: d.Queue.Depth.D(), SyncLatency: d.Queue.SyncLatency.D(), BytesPerSecond: d.Queue.BytesPerSecond}
 		n.Disk().SetParams(params)
 	}
 	return n, nil

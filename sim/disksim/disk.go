@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"odradek/sim/clock"
 	"odradek/sim/netsim"
 )
 
@@ -50,6 +51,7 @@ type Params struct {
 	// ancestors, as on ext4 with a journal. POSIX does not promise that.
 	SyncPath bool
 	Cache    Cache
+	Queue    Queue
 }
 
 // Disk is a tree of files. Not safe for concurrent use.
@@ -72,6 +74,7 @@ type Disk struct {
 
 	admissions uint32 // of pages to the cache
 	misses     Misses
+	busyUntil  clock.Time // when the Queue is empty
 }
 
 // New returns an empty disk. The generator decides what a power loss destroys, and how long calls

@@ -15,6 +15,7 @@ type block = [BlockSize]byte
 type page struct {
 	data   *block
 	shared bool
+	queued bool // the Queue has transferred data
 	// admission is Disk.admissions as of when the page last entered a limited cache, or 0.
 	admission uint32
 }
@@ -123,7 +124,7 @@ func (i *inode) writableBlock(d *Disk, index int) *block {
 		copied := *pg.data
 		pg.data = &copied
 	}
-	pg.shared = false
+	pg.shared, pg.queued = false, false
 	return pg.data
 }
 

@@ -38,6 +38,7 @@ func (f *File) BeginSync(now clock.Time) *Sync {
 	if rate := d.params.BytesPerSecond; rate > 0 {
 		took += time.Duration(dirty * BlockSize * int64(time.Second) / rate)
 	}
+	took += f.enqueue(now, 0, node.size, d.params.Queue.SyncLatency)
 	s.Took = d.delayed(now, took, false) + d.faults.SyncDelay + d.faults.topicDelay(f.name)
 	if dirty > 0 {
 		s.Took += d.clogged(now, f.name)

@@ -74,6 +74,7 @@ var calls = []call{
 	{extensionModule, "signals", "i", nil, signals},
 	{extensionModule, "name_server", "i", nil, nameServer},
 	{extensionModule, "read_at", "iiiIii", always(Reads), readAt},
+	{extensionModule, "start_writeback", "iII", nil, startWriteback},
 }
 
 func opNames() []string {

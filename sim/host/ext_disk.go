@@ -49,6 +49,16 @@ func readAt(p *process, s []uint64) errno {
 	return p.transfer(s[0], s[4], n, e, true)
 }
 
+// startWriteback(fd, offset, length) adds a part of a file to the disk's queue, and does not wait.
+func startWriteback(p *process, s []uint64) errno {
+	p.args = callArgs{s[0], s[1], s[2]}
+	d, e := p.regular(s[0])
+	if e == errOK {
+		d.file.StartWriteback(p.sim.queue.Now(), int64(s[1]), int64(s[2]))
+	}
+	return e
+}
+
 // syncStart(fd, &op) starts a sync that, unlike fd_sync, does not block the guest's other
 // goroutines. It stores a descriptor in op that becomes readable when the sync is complete;
 // sync_finish then returns the result. If the sync completes immediately, syncStart returns its

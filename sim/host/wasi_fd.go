@@ -164,7 +164,7 @@ func fdPwrite(p *process, s []uint64) errno {
 	if e != errOK {
 		return e
 	}
-	if p.node.disk.Faults().Hung {
+	if disk := p.node.disk; disk.Faults().Hung || disk.Congested(p.sim.queue.Now()) {
 		return errAgain
 	}
 	d.file.Touch(p.wallClock())

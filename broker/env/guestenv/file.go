@@ -98,7 +98,15 @@ func (f *file) Sync() error {
 	}
 }
 
-// awaitDisk reports whether a call must be repeated because the disk hangs, and pauses if so.
+// StartWriteback implements env.WritebackStarter.
+func (f *file) StartWriteback(offset, length int64) {
+	if f.fd != closed {
+		hostStartWriteback(int32(f.fd), offset, length)
+	}
+}
+
+// awaitDisk reports whether a call must be repeated because the disk hangs or its queue is full, and
+// pauses if so.
 func awaitDisk(err error) bool {
 	if err == syscall.EAGAIN {
 		time.Sleep(100 * time.Millisecond)

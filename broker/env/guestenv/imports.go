@@ -52,6 +52,9 @@ func hostSyncStart(fd int32, op *int32) syscall.Errno
 //go:wasmimport odradek sync_finish
 func hostSyncFinish(op int32) syscall.Errno
 
+//go:wasmimport odradek start_writeback
+func hostStartWriteback(fd int32, offset, length int64) syscall.Errno
+
 // failure converts an error number to an error, or to nil for success.
 func failure(number syscall.Errno) error {
 	if number == 0 {

@@ -32,22 +32,28 @@ func bootID() string {
 // It first starts the writeback and yields, so that the syncs of a request's other partitions start
 // theirs too. The disk then writes them together, and fewer threads sleep in fdatasync for their data.
 func syncFile(f *os.File) error {
-	if err := control(f, "sync_file_range", startWriteback); err != nil {
+	if err := startWriteback(f, 0, 0); err != nil {
 		return err
 	}
 	runtime.Gosched()
 	return control(f, "fdatasync", unix.Fdatasync)
 }
 
+// StartWriteback implements env.WritebackStarter.
+func (f *file) StartWriteback(offset, length int64) { _ = startWriteback(f.File, offset, length) }
+
 // startWriteback does not wait, because that would consume the write errors that fdatasync must
-// report. It does nothing if the system or a sandbox rejects the call.
-func startWriteback(fd int) error {
-	switch err := unix.SyncFileRange(fd, 0, 0, unix.SYNC_FILE_RANGE_WRITE); err {
-	case unix.ENOSYS, unix.EOPNOTSUPP, unix.EINVAL, unix.EPERM, unix.EACCES:
-		return nil
-	default:
-		return err
-	}
+// report. It does nothing if the system or a sandbox rejects the call. A length of 0 means the rest of
+// the file.
+func startWriteback(f *os.File, offset, length int64) error {
+	return control(f, "sync_file_range", func(fd int) error {
+		switch err := unix.SyncFileRange(fd, offset, length, unix.SYNC_FILE_RANGE_WRITE); err {
+		case unix.ENOSYS, unix.EOPNOTSUPP, unix.EINVAL, unix.EPERM, unix.EACCES:
+			return nil
+		default:
+			return err
+		}
+	})
 }
 
 // control makes a system call on a file, and retries it after EINTR.

@@ -201,6 +201,9 @@ func (f *file) ReadUncachedAt(p []byte, off int64) (int, error) {
 	return env.ReadUncachedAt(f.File, p, off)
 }
 
+// StartWriteback implements env.WritebackStarter.
+func (f *file) StartWriteback(offset, length int64) { env.StartWriteback(f.File, offset, length) }
+
 // recordFile is a file of client records, whose writes use the reserve only if borrows is set.
 type recordFile struct {
 	*file

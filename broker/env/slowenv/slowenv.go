@@ -165,6 +165,9 @@ func (f *file) Sync() error {
 	return f.File.Sync()
 }
 
+// StartWriteback implements env.WritebackStarter.
+func (f *file) StartWriteback(offset, length int64) { env.StartWriteback(f.File, offset, length) }
+
 // SendTo implements env.Sender. It delays first, so that a stalled disk sends no data.
 func (f *file) SendTo(conn net.Conn, offset, length int64) (int64, error) {
 	f.disk.delay(time.Now())
