@@ -110,6 +110,24 @@ func generateSlowTopic(seed uint64, total time.Duration) Plan {
 	return p
 }
 
+// generateBusyDisk generates a plan without faults, in which many partitions roll at the same time and
+// another rolls a full segment. Syncing either at once would fill the disk's queue for seconds.
+func generateBusyDisk(seed uint64, total time.Duration) Plan {
+	const wide, bulky = "t0", "t1"
+	r := Stream(seed, "busy-disk")
+	p := coldDataPlan(r, seed, total, wide, bulky)
+	p.Cluster.Age = nil // its checkpoints alone would overload this disk
+	p.Cluster.Disk.Queue = DiskQueue{Depth: millis(250), SyncLatency: millis(between(r, 15, 20)), BytesPerSecond: 3 << 19}
+	p.DiskBounds.WriteLatency = millis(1000)
+	p.Cluster.topic(wide).Partitions = between(r, 30, 36)
+	maps.Copy(p.Cluster.topic(wide).Config, map[string]string{"segment.ms": strconv.Itoa(between(r, 20_000, 25_000))})
+	maps.Copy(p.Cluster.topic(bulky).Config, map[string]string{"segment.bytes": strconv.Itoa(fullSegmentBytes)})
+	bulk, keyed := bulkProducer(bulky, 0), lightProducer(wide, 60)
+	bulk.RecordsPerSecond, keyed.Keys = 8, 1000
+	p.Producers = []Producer{bulk, keyed}
+	return p
+}
+
 // generateCheckpoints generates a plan that loses power within checkpoints of active segments, and
 // within the truncations that elections cause between them.
 func generateCheckpoints(seed uint64, total time.Duration) Plan {

@@ -29,7 +29,7 @@ func TestSeedsHaveEveryDiskPlan(t *testing.T) {
 func TestDiskPlansAreValidAndLosePowerAtEveryStep(t *testing.T) {
 	steps := map[Params]bool{}
 	for seed := range uint64(40) {
-		for _, p := range []Plan{generateCheckpoints(seed, RunDefault), generateBoundedReads(seed, RunDefault), generateSlowTopic(seed, RunDefault)} {
+		for _, p := range []Plan{generateCheckpoints(seed, RunDefault), generateBoundedReads(seed, RunDefault), generateSlowTopic(seed, RunDefault), generateBusyDisk(seed, RunDefault)} {
 			if err := p.Validate(); err != nil || len(lossyTopics(p)) > 0 {
 				t.Fatalf("seed %d: got error %v and lossy topics %v, want neither", seed, err, lossyTopics(p))
 			}
@@ -51,13 +51,15 @@ func TestDiskPlansAreValidAndLosePowerAtEveryStep(t *testing.T) {
 
 func TestInvalidDiskFieldsAreRejected(t *testing.T) {
 	for want, change := range map[string]func(*Plan){
-		"cache_bytes":           func(p *Plan) { p.Cluster.Disk.CacheBytes = 0 },
-		"read_latency":          func(p *Plan) { p.Cluster.Disk.ReadLatency = -1 },
-		"read_bytes_per_second": func(p *Plan) { p.Cluster.Disk.ReadBytesPerSecond = 0 },
-		"at least 0":            func(p *Plan) { p.DiskBounds.WriteLatency = -1 },
-		"requires cluster.disk": func(p *Plan) { p.Cluster.Disk = nil },
-		"requires cluster.age":  func(p *Plan) { p.Cluster.Age, p.DiskBounds.ReadBytes = nil, 1 },
-		"the cluster's topics":  func(p *Plan) { p.Schedule[0].Params.Topic = "absent" },
+		"cache_bytes":             func(p *Plan) { p.Cluster.Disk.CacheBytes = 0 },
+		"read_latency":            func(p *Plan) { p.Cluster.Disk.ReadLatency = -1 },
+		"read_bytes_per_second":   func(p *Plan) { p.Cluster.Disk.ReadBytesPerSecond = 0 },
+		"depth and sync_latency":  func(p *Plan) { p.Cluster.Disk.Queue.Depth = -1 },
+		"queue: bytes_per_second": func(p *Plan) { p.Cluster.Disk.Queue.Depth = 1 },
+		"at least 0":              func(p *Plan) { p.DiskBounds.WriteLatency = -1 },
+		"requires cluster.disk":   func(p *Plan) { p.Cluster.Disk = nil },
+		"requires cluster.age":    func(p *Plan) { p.Cluster.Age, p.DiskBounds.ReadBytes = nil, 1 },
+		"the cluster's topics":    func(p *Plan) { p.Schedule[0].Params.Topic = "absent" },
 	} {
 		p := generateSlowTopic(1, RunDefault)
 		change(&p)

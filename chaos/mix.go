@@ -29,7 +29,7 @@ func PlanKinds() []PlanKind {
 		{"activity", "random operations on a few shared topics and groups, during faults of any kind", MixSeeds / 2, true, withExtremes(generateActivity)},
 		{"mixed", "a random subset of the kinds of fault and client", 6, false, withoutVariants(generateMixed)},
 		{"focus", "the clients, buggify points and faults that one subsystem needs", 9, false, withExtremes(generateFocused)},
-		{"corpus", "a variation of a stored plan that sets up a rare situation", 10, false, withExtremes(generateFromCorpus)},
+		{"corpus", "a variation of a stored plan that sets up a rare situation", 9, false, withExtremes(generateFromCorpus)},
 		{"recovery", "an operator's mistake or a disaster, and the recovery from it", 6, false, withExtremes(generateRecovery)},
 		{"replication", "many elections, a lasting one-way partition, or slow replicas", 3, false, withExtremes(generateReplicationFocus)},
 		{"migration", "clients switch to a second cluster and back", 3, true, withoutVariants(DrawMigration)},
@@ -42,6 +42,7 @@ func PlanKinds() []PlanKind {
 		{"slow-topic", "one topic's slow files must not hold up other writes", 1, true, withoutVariants(generateSlowTopic)},
 		{"bounded-reads", "starts and elections must not read entire segments", 1, true, withoutVariants(generateBoundedReads)},
 		{"checkpoints", "power losses within checkpoints and truncations", 1, false, withoutVariants(generateCheckpoints)},
+		{"busy-disk", "a node's own syncs must not hold up its writes", 1, true, withoutVariants(generateBusyDisk)},
 	}
 }
 

@@ -2,11 +2,13 @@ package commitlog
 
 import (
 	"fmt"
+
+	"odradek/broker/base/aging"
 )
 
 // Checkpoints
 //
-// A checkpoint moves the recovery point into the active segment, so that a recovery or a truncation
+// A full checkpoint moves the recovery point into the active segment, so that a recovery or a truncation
 // reads only the batches after it, and so that the index entries before it can leave memory. It copies
 // the segment's state, and then performs these steps while appends continue:
 //
@@ -18,6 +20,8 @@ import (
 //
 // No step before the last changes what the previous recovery point depends on. Earlier releases accept
 // such a recovery point, because a truncation leaves one too. They rebuild the segment's indexes.
+//
+// A light checkpoint replaces the steps after the first (lightcheckpoint.go).
 
 // checkpoint is the state of the active segment at one moment.
 type checkpoint struct {
@@ -25,36 +29,43 @@ type checkpoint struct {
 	truncations int64
 	mark        indexMark
 	index       index
-	snapshot    []byte // nil if none is due
+	snapshot    []byte           // nil if none is due
+	light       *lightCheckpoint // nil for a full checkpoint; otherwise it replaces index and snapshot
 }
 
-// checkpointActive makes a checkpoint at the log's end. It does nothing if the log is rolled, truncated
-// or closed first.
-func (l *Log) checkpointActive() error {
-	c := l.startCheckpoint()
+// checkpointActive makes a checkpoint at the log's end, which is full if the log has grown by tailMax
+// bytes since the last full one. It stores nothing if the log is rolled, truncated or closed first.
+func (l *Log) checkpointActive(tailMax int64) (stored bool, err error) {
+	c := l.startCheckpoint(tailMax)
 	if c == nil {
-		return nil
+		return false, nil
 	}
-	stored, err := l.syncer.storeCheckpoint(c)
-	if stored {
+	if stored, err = l.syncer.storeCheckpoint(c); stored {
 		l.finishCheckpoint(c)
 	}
-	return err
+	return stored, err
 }
 
 // startCheckpoint returns nil if the log needs no checkpoint, or can't have one.
-func (l *Log) startCheckpoint() *checkpoint {
+func (l *Log) startCheckpoint(tailMax int64) *checkpoint {
 	l.writer.Lock()
 	defer l.writer.Unlock()
 	s := l.active()
 	if l.usable() != nil || l.producers.damaged || s.omitsIndexFiles(s.size) || s.size == s.checkpointedSize {
 		return nil
 	}
-	snapshot := l.producers.snapshotIfDue(s.nextOffset)
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	s.completeTimeIndex()
-	return &checkpoint{segment: s, truncations: l.Truncations(), mark: s.mark(), index: *s.index, snapshot: snapshot}
+	c := &checkpoint{segment: s, truncations: l.Truncations(), mark: s.mark(), index: *s.index}
+	if l.allowsLight(s, tailMax) {
+		c.light = l.newLight(s, c.mark)
+	}
+	l.mu.Unlock()
+	if c.light == nil {
+		aging.UncheckpointedBytesMax.Reached()
+		c.snapshot = l.producers.snapshotIfDue(s.nextOffset)
+	}
+	return c
 }
 
 // storeCheckpoint makes c durable, unless it is obsolete.
@@ -79,6 +90,13 @@ func (sy *syncer) storeCheckpoint(c *checkpoint) (stored bool, err error) {
 	}
 	if err := sy.syncSegments(); err != nil {
 		return false, err
+	}
+	if err := sy.audit.checkSynced(s, r.position); err != nil {
+		return false, err
+	}
+	if c.light != nil {
+		err := sy.writeLight(s, c.light)
+		return err == nil, err
 	}
 	if err := sy.writeCheckpoint(c); err != nil {
 		return false, sy.failUnlessFull("checkpoint", err)
@@ -106,26 +124,29 @@ func (sy *syncer) writeCheckpoint(c *checkpoint) error {
 	if err := sy.writeDigests(s.base); err != nil {
 		return fmt.Errorf("digests: %w", err)
 	}
-	if err := sy.audit.checkSynced(s, r.position); err != nil {
-		return err
-	}
 	if err := sy.audit.checkEpochFile(r.offset); err != nil {
 		return err
 	}
 	return sy.writeRecoveryPoint(r)
 }
 
-// finishCheckpoint drops the index entries that c has stored from memory.
+// finishCheckpoint shortens the tail, and drops the index entries that a full checkpoint has stored from
+// memory.
 func (l *Log) finishCheckpoint(c *checkpoint) {
 	l.writer.Lock()
 	defer l.writer.Unlock()
-	if s := c.segment; !l.closed && s == l.active() && l.Truncations() == c.truncations {
-		l.mu.Lock()
-		s.index.unload(c.index.counts())
-		s.checkpointedSize = c.mark.point.position
-		l.mu.Unlock()
-		l.reportTail()
+	s := c.segment
+	if l.closed || s != l.active() || l.Truncations() != c.truncations {
+		return
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c.light != nil {
+		s.light = lightProgress{s.light.count + 1, c.light.Position}
+		return
+	}
+	s.index.unload(c.index.counts())
+	s.checkpointedSize, s.light = c.mark.point.position, lightProgress{}
 }
 
 // isLarge reports whether the segment's state is worth restoring from its index files instead of its

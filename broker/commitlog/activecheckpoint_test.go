@@ -4,12 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env"
@@ -37,11 +33,16 @@ func appendRounds(t *testing.T, l *Log, n, size int) {
 	}
 }
 
+func fullCheckpoint(l *Log) error {
+	_, err := l.checkpointActive(0)
+	return err
+}
+
 // checkpointedLog returns a log with a checkpoint after n rounds, and four more rounds.
 func checkpointedLog(t *testing.T, n, size int) (*Log, *memenv.Disk) {
 	l, disk := newLog(t, func(c *Config) { c.IndexIntervalBytes, c.ProducerIDExpirationMs = 1000, 1<<60 })
 	appendRounds(t, l, n, size)
-	must(t, l.checkpointActive())
+	must(t, fullCheckpoint(l))
 	appendRounds(t, l, 4, size)
 	return l, disk
 }
@@ -81,12 +82,16 @@ func TestPowerLossAtEachStepOfACheckpoint(t *testing.T) {
 		run     func(l *Log) error
 		durable int64 // even if run is interrupted
 	}{
-		"checkpoint":        {(*Log).checkpointActive, 20},
-		"then seal":         {func(l *Log) error { return errors.Join(l.checkpointActive(), l.sealUpTo(0)) }, 20},
-		"then close":        {func(l *Log) error { return errors.Join(l.checkpointActive(), l.Close()) }, 20},
-		"truncation after":  {func(l *Log) error { return errors.Join(l.TruncateTo(23), l.checkpointActive()) }, 20},
+		"checkpoint":        {fullCheckpoint, 20},
+		"then seal":         {func(l *Log) error { return errors.Join(fullCheckpoint(l), l.sealUpTo(0)) }, 20},
+		"then close":        {func(l *Log) error { return errors.Join(fullCheckpoint(l), l.Close()) }, 20},
+		"truncation after":  {func(l *Log) error { return errors.Join(l.TruncateTo(23), fullCheckpoint(l)) }, 20},
+		"light":             {lightCheckpointOf, 20},
+		"light, then full":  {func(l *Log) error { return errors.Join(lightCheckpointOf(l), fullCheckpoint(l)) }, 20},
+		"light, then seal":  {func(l *Log) error { return errors.Join(lightCheckpointOf(l), l.sealUpTo(0)) }, 20},
+		"light, truncated":  {func(l *Log) error { return errors.Join(lightCheckpointOf(l), l.TruncateTo(23), lightCheckpointOf(l)) }, 20},
 		"prepared copy":     {func(l *Log) error { return truncateWhileRead(l, 17) }, 17},
-		"truncation before": {func(l *Log) error { return errors.Join(l.TruncateTo(17), l.checkpointActive()) }, 17},
+		"truncation before": {func(l *Log) error { return errors.Join(l.TruncateTo(17), fullCheckpoint(l)) }, 17},
 	} {
 		for step, interrupted := 0, true; interrupted; step++ {
 			for _, loss := range []memenv.Loss{{}, {Rand: seeded(uint64(step)), Torn: true}} {
@@ -189,73 +194,6 @@ func TestDamageBeforeACheckpointIsNotServed(t *testing.T) {
 	}
 }
 
-func TestCheckpointerBoundsTails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := NewCheckpointer()
-		c.limits = checkpointLimits{tailMin: 5_000, tailMax: 30_000, totalMax: 50_000}
-		var logs []*Log
-		for i, step := range []struct {
-			rounds int
-			want   []int64 // the recovery points
-		}{{6, []int64{12}}, {5, []int64{12, -1}}, {4, []int64{12, -1, -1}}, {2, []int64{12, 10, 8, -1}}} {
-			l, err := Open(newDisk(), testDir, DefaultConfig(), Options{Checkpointer: c})
-			must(t, err)
-			logs = append(logs, l)
-			for range 2 * step.rounds {
-				_, err := produce(l, batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 2500)}) }), 0)
-				must(t, err)
-			}
-			time.Sleep(10 * checkpointPause)
-			var got []int64
-			for _, l := range logs {
-				l.syncer.lock()
-				got = append(got, l.syncer.recovery.offset)
-				l.syncer.unlock()
-			}
-			if !slices.Equal(got, step.want) {
-				t.Fatalf("step %d: the recovery points are %v, want %v", i, got, step.want)
-			}
-		}
-		for _, l := range logs {
-			must(t, l.Close())
-		}
-		if len(c.tails) > 0 || c.total != 0 || c.long != 0 {
-			t.Errorf("%d closed logs with %d bytes remain, want none", len(c.tails), c.total)
-		}
-	})
-}
-
-// Short tails count toward the limit, but get no checkpoint, and long ones wait for a full round.
-func TestCheckpointerWithManyShortTails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := NewCheckpointer()
-		c.limits = checkpointLimits{tailMin: 5_000, tailMax: 1 << 20, totalMax: 200_000}
-		logs := make([]*Log, 2*checkpointsPerRoundMax)
-		for i := range logs {
-			var err error
-			logs[i], err = Open(newDisk(), testDir, DefaultConfig(), Options{Checkpointer: c})
-			must(t, err)
-			defer logs[i].Close()
-		}
-		for i, step := range []struct{ from, to, bytes, want int }{{0, 64, 4500, 0}, {0, 20, 700, 0}, {20, 21, 60_000, 21}} {
-			for _, l := range logs[step.from:step.to] {
-				_, err := produce(l, batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, step.bytes)}) }), 0)
-				must(t, err)
-			}
-			time.Sleep(10 * checkpointPause)
-			got := 0
-			for _, l := range logs {
-				if l.SyncedOffset() > 0 {
-					got++
-				}
-			}
-			if got != step.want {
-				t.Fatalf("step %d: %d logs have a checkpoint, want %d", i, got, step.want)
-			}
-		}
-	})
-}
-
 func FuzzFindMark(f *testing.F) {
 	f.Add("3\n0 -3 9 5000 2 3 77\n")
 	f.Fuzz(func(t *testing.T, text string) {
@@ -280,41 +218,4 @@ func TestAppendDuringTheFirstCheckpointAfterARestart(t *testing.T) {
 	if l.audit.checkSynced(l.active(), durable+1) == nil {
 		t.Error("appended bytes count as durable without an fsync")
 	}
-}
-
-// One after the other, checkpoints of many logs would fall behind the writes.
-func TestCheckpointsOfARoundRunConcurrently(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := NewCheckpointer()
-		c.limits = checkpointLimits{tailMin: 1_000, tailMax: 1 << 20, totalMax: 1 << 20}
-		var logs []*Log
-		var syncing atomic.Int64
-		release := make(chan struct{})
-		for range 4 * checkpointsPerRoundMax {
-			disk := newDisk()
-			l, err := Open(disk, testDir, DefaultConfig(), Options{Checkpointer: c})
-			must(t, err)
-			disk.SetHook(func(op memenv.Op) error {
-				if op.Kind == memenv.OpSync {
-					syncing.Add(1)
-					<-release
-				}
-				return nil
-			})
-			logs = append(logs, l)
-		}
-		for _, l := range logs {
-			_, err := produce(l, batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Value: make([]byte, 12_000)}) }), 0)
-			must(t, err)
-		}
-		synctest.Wait()
-		if got := syncing.Load(); got != checkpointsPerRoundMax {
-			t.Errorf("%d logs are being synced, want %d", got, checkpointsPerRoundMax)
-		}
-		close(release)
-		for _, l := range logs {
-			must(t, l.Close())
-		}
-		time.Sleep(checkpointPause)
-	})
 }

@@ -110,7 +110,7 @@ type Options struct {
 	// OnDamage, when set, is called when damage is recorded or a segment becomes suspect. It runs on
 	// the goroutine that was reading, whose locks are unknown, and must not block.
 	OnDamage func()
-	// Go runs f in the background, to flush a rolled segment. Nil starts a goroutine.
+	// Go runs f in the background, to flush a rolled segment. Nil adds it to the queue of Background.
 	Go func(f func())
 	// Beside optionally names a file that the caller keeps in the log's directory. The log syncs
 	// that file before any of its own data counts as durable.
@@ -120,9 +120,9 @@ type Options struct {
 	Owner string
 	// Files limits the open files of all logs that share it. Nil gives the log its own limit.
 	Files *Files
-	// Checkpointer is shared by the logs on a disk. If it is nil, the recovery point enters the active
-	// segment only when the log is opened or closed.
-	Checkpointer *Checkpointer
+	// Background is shared by the logs on a disk. Nil gives the log its own, which makes no checkpoints:
+	// the recovery point then enters the active segment only when the log is opened or closed.
+	Background *Background
 	// SyncParent makes the directory entry of the log's directory durable. Nil syncs the parent
 	// directory. A caller that opens many logs in one directory can use it to share one sync among
 	// them.
@@ -143,8 +143,11 @@ func (o Options) withDefaults() Options {
 	if o.OnDamage == nil {
 		o.OnDamage = func() {}
 	}
+	if o.Background == nil {
+		o.Background = &Background{}
+	}
 	if o.Go == nil {
-		o.Go = func(f func()) { go f() }
+		o.Go = o.Background.queue.add
 	}
 	if o.RunSync == nil {
 		o.RunSync = func(step func() error) error { return step() }

@@ -3,6 +3,7 @@ package commitlog
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -373,7 +374,7 @@ func (u *crashModel) sync(*rapid.T) {
 
 // checkpoint makes a checkpoint, with another operation between its steps.
 func (u *crashModel) checkpoint(t *rapid.T) {
-	l, c := u.log, u.log.startCheckpoint()
+	l, c := u.log, u.log.startCheckpoint(rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "tailMax"))
 	if c == nil {
 		return
 	}

@@ -34,6 +34,7 @@ const (
 	FileFirstBatchNote
 	FilePurgedNote
 	FileStartNote
+	FileLightCheckpoint
 )
 
 var kindSuffixes = map[FileKind]string{
@@ -53,6 +54,8 @@ func KindOf(name string) (kind FileKind, offset int64) {
 		return FileRecoveryPoint, 0
 	case gapFile:
 		return FileGaps, 0
+	case lightFile:
+		return FileLightCheckpoint, 0
 	case DigestFile:
 		return FileDigests, 0
 	case failedSyncFile:

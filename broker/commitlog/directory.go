@@ -15,13 +15,14 @@ import (
 // directory accesses a log's files, and remembers the error that has left their content unknown.
 // It needs no lock.
 type directory struct {
-	disk      env.Disk
-	dir       string
-	logger    *slog.Logger
-	files     *Files
-	config    atomic.Pointer[Config]
-	failure   atomic.Pointer[error] // the error that prevents further writes
-	violation atomic.Pointer[error] // a failed assertion, which also prevents reads
+	disk       env.Disk
+	dir        string
+	logger     *slog.Logger
+	files      *Files
+	background *Background
+	config     atomic.Pointer[Config]
+	failure    atomic.Pointer[error] // the error that prevents further writes
+	violation  atomic.Pointer[error] // a failed assertion, which also prevents reads
 }
 
 func (d *directory) path(name string) string { return d.dir + "/" + name }

@@ -27,14 +27,15 @@
 //	log-start-offset-checkpoint     text: version 1, offset, CRC-32C of the lines before in hex
 //	log-start-42.*                  empty; its name has that offset and the partition (startnote.go)
 //	recovery-point-checkpoint       text: version 2, "offset segment position clean no-producers", CRC-32C likewise
+//	light-checkpoint                the state after more records, while the log is open (lightcheckpoint.go)
 //
 // Three suffixes mark temporary states. A cleaned segment that replaces others has .cleaned while
 // it is written and .swap once it is complete (see Replacement); a file with .deleted is removed
 // after file.delete.delay.ms. Compaction leaves gaps between the offsets of batches, but never
 // between segments: each segment begins where the previous one ends.
 //
-// The index files of the active segment are extended at each checkpoint, and when it is sealed or
-// the log is closed. Only the entries since then are in memory: about 20 bytes for every
+// The index files of the active segment are extended at each full checkpoint, and when it is sealed
+// or the log is closed. Only the entries since then are in memory: about 20 bytes for every
 // index.interval.bytes (4 KiB). The others are searched in their files (indexsearch.go). Of a sealed
 // segment's aborted transactions, memory holds a summary of 24 bytes per 64 transactions.
 //
@@ -46,7 +47,7 @@
 //
 // Everything before the recovery point is durable, in all files: records, index files, epochs,
 // producer snapshots, and directory entries. Nothing after it is trusted before it was read and
-// checked.
+// checked, unless a light checkpoint covers it.
 //
 // So a new segment can be started without waiting for the disk: a background task makes the old one
 // durable and then moves the recovery point. The segment is then called settled. Only if that falls
@@ -54,9 +55,10 @@
 // the files. Close moves it to the end of the log, which marks a clean stop: Open then reads no
 // records.
 //
-// In between, a [Checkpointer] moves the point along within the active segment (activecheckpoint.go).
+// In between, checkpoints move the point along within the active segment (activecheckpoint.go), or
+// only spare the next Open the records after it (lightcheckpoint.go). A [Background] paces this work.
 //
-// After an unclean stop, Open reads from the recovery point, batch by batch, for as long as CRC,
+// After an unclean stop, Open reads from the last checkpoint, batch by batch, for as long as CRC,
 // offsets and leader epochs continue the log. It truncates the file there, deletes later segments,
 // and makes the rest durable before anything relies on it. recovery.go describes the steps. A
 // missing file does not end the log, unless a power loss can explain it (missing.go).
@@ -122,7 +124,7 @@
 // # Producer snapshots
 //
 // Producer state is recovered from the newest snapshot and the batches after it. A snapshot is
-// written at a clean stop, at a checkpoint and at a segment's end. With more than about 100 producers,
+// written at a clean stop, at a full checkpoint and at a segment's end. With more than about 100 producers,
 // the last two get one only once the log has grown by 151 bytes per producer, so that snapshots are
 // never much larger than the log.
 //

@@ -32,6 +32,7 @@ const (
 	startFile    = "log-start-offset-checkpoint"
 	epochFile    = "leader-epoch-checkpoint"
 	gapFile      = "gap-checkpoint"
+	lightFile    = "light-checkpoint"
 	// failedSyncFile records that an fsync of this log has failed since the machine booted. It need
 	// not be durable.
 	failedSyncFile = "failed-sync"

@@ -127,6 +127,14 @@ func (au *audit) noteRecoveryPoint() {
 	}
 }
 
+// noteLightCheckpoint is noteRecoveryPoint for a light checkpoint that Open uses.
+func (au *audit) noteLightCheckpoint(offset int64) {
+	au.loadedEnd, au.inheritedEnd = offset, offset
+	if au.promised != nil {
+		au.promised.offset = offset
+	}
+}
+
 // noteEpochAssignment sets audit.distrusted if the arguments of AssignEpoch contradict the log's
 // batches. That can happen after the cluster's metadata was lost.
 func (au *audit) noteEpochAssignment(epoch int32, start int64) {

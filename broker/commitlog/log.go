@@ -35,7 +35,6 @@ type Log struct {
 	writer       sync.Mutex
 	firstBatches firstBatchNotes // guarded by writer
 	onReadError  func(*Log, error)
-	checkpointer *Checkpointer
 	reportedTail int64 // guarded by writer
 
 	// These serialize the preparations in prepare.go, and are acquired before any other lock.
@@ -158,7 +157,6 @@ func (l *Log) close(checkpoint bool) error {
 	if l.closed {
 		return nil
 	}
-	l.syncer.sealing.Wait()
 	l.syncer.lock()
 	defer l.syncer.unlock()
 	var err error
@@ -200,7 +198,6 @@ func (l *Log) Discard() (discarded string, err error) {
 	if l.closed {
 		return "", l.errClosed()
 	}
-	l.syncer.sealing.Wait()
 	l.syncer.lock()
 	defer l.syncer.unlock()
 	l.releaseFiles()

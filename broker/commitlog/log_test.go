@@ -184,7 +184,7 @@ func TestSealingTruncatedSegmentRewritesIndexFiles(t *testing.T) {
 // those written at a roll.
 func TestRecoveryIndexesLatestTimestamp(t *testing.T) {
 	l, disk := newLog(t, func(c *Config) { c.SegmentBytes, c.IndexIntervalBytes = 12_000, 5_000 })
-	l.syncer.background = func(func()) {} // the process ends before the segment is sealed
+	l.syncer.spawn = func(func()) {} // the process ends before the segment is sealed
 	for at := time.Now().UnixMilli(); len(l.segments) == 1; at++ {
 		_, err := produce(l, batchAt(t, 10, at, nil), 0)
 		must(t, err)

@@ -29,7 +29,7 @@ import (
 //     after it (restore.go).
 //  5. Verify the batches after the recovery point, and truncate the log before the first one whose
 //     CRC, offset or leader epoch does not continue it (verifySegments). After a clean shutdown
-//     there are none.
+//     there are none. Those before a light checkpoint are skipped (lightcheckpoint.go).
 //  6. Sync what was recovered, and move the recovery point to the end (syncRecovered). On a full disk,
 //     the recovery point stays where it is, if that is safe.
 //
@@ -64,18 +64,21 @@ func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 }
 
 func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
-	l := &Log{onReadError: opts.OnReadError, checkpointer: opts.Checkpointer}
-	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files}
+	l := &Log{onReadError: opts.OnReadError}
+	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files, background: opts.Background}
 	l.damage = damageTracker{segmentList: &l.segmentList, onDamage: opts.OnDamage}
 	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState(), recreated: opts.Recreated}
 	l.syncer = syncer{
 		segmentList: &l.segmentList, producers: &l.producers, audit: &l.audit,
-		background: opts.Go, prerequisiteFile: opts.Beside, owner: opts.Owner, syncParent: opts.SyncParent, recovery: nothingTrusted,
+		spawn: opts.Go, prerequisiteFile: opts.Beside, owner: opts.Owner, syncParent: opts.SyncParent, recovery: nothingTrusted,
 	}
 	l.audit.Log, o.Log = l, l
 	l.producers.purgedMs = time.Now().UnixMilli()
 	l.SetConfig(cfg)
 	err := o.open(opts)
+	if err == nil {
+		err = o.discardLight()
+	}
 	if err == nil && l.syncer.recovery.offset == l.active().nextOffset {
 		o.unloadActiveIndex()
 	}
@@ -114,6 +117,7 @@ type opener struct {
 
 	stored   recoveryPoint                                // as it was read; the zero value if its file is damaged
 	setAside func(files []string, start, end int64) error // see Options.SetAside
+	light    *lightCheckpoint                             // nil if there is none
 }
 
 func (o *opener) open(opts Options) error {
@@ -143,6 +147,9 @@ func (o *opener) open(opts Options) error {
 	syncFailed, err := o.readFailedSync(opts, names)
 	if err != nil {
 		return err
+	}
+	if o.readLight(names); syncFailed {
+		o.light = nil
 	}
 	o.truncateUnsynced = syncFailed && opts.Cut
 	o.expectedEnd = opts.Committed

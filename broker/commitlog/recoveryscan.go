@@ -43,6 +43,9 @@ func (o *opener) verifySegments(first int, sizes []int64) error {
 		if err := s.file.keepOpen(); err != nil {
 			return err
 		}
+		if err := o.skipToLight(s, sizes[i]); err != nil {
+			return err
+		}
 		if err := o.verify(s, sizes[i]); err != nil {
 			return err
 		}

@@ -167,6 +167,7 @@ func (r *Replacement) keepAborted(batch record.Batch) {
 
 func (r *Replacement) flush() error {
 	n, err := r.file.WriteAt(r.buffer, r.written)
+	r.log.background.writeback.wrote(r.file, r.written, n)
 	r.written += int64(n)
 	r.buffer = r.buffer[:0]
 	return err

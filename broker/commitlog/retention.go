@@ -83,6 +83,12 @@ func (l *Log) DropHead() (dropped int, err error) {
 		return 0, nil
 	}
 	l.writer.Unlock()
+	l.background.queue.do(func() { dropped, err = l.deleteHead() })
+	return dropped, err
+}
+
+// deleteHead is the part of DropHead that waits for the disk.
+func (l *Log) deleteHead() (dropped int, err error) {
 	if err := l.syncer.prepareDetach(); err != nil {
 		return 0, l.failUnlessFull("drop head", err)
 	}
@@ -216,7 +222,9 @@ func (sy *syncer) scheduleDeletion(names []string) error {
 		}
 	}
 	if delay > 0 {
-		time.AfterFunc(clamp.Duration(delay, time.Millisecond), func() { sy.removeScheduled(names) })
+		time.AfterFunc(clamp.Duration(delay, time.Millisecond), func() {
+			sy.background.queue.add(func() { sy.removeScheduled(names) })
+		})
 	}
 	return nil
 }

@@ -25,6 +25,17 @@ func (u uncached) ReadAt(p []byte, offset int64) (int, error) {
 	return env.ReadUncachedAt(f, p, offset)
 }
 
+// paced is like uncached, but each read takes its turn with the disk's other background work.
+type paced struct {
+	file  *sharedFile
+	queue *queue
+}
+
+func (r paced) ReadAt(p []byte, offset int64) (n int, err error) {
+	r.queue.do(func() { n, err = uncached{r.file}.ReadAt(p, offset) })
+	return n, err
+}
+
 // verifySegment reads the batches of s through file, starting at from, and records any damage. It
 // calls progress for each batch and each damaged range, with its end offset and its size in bytes.
 // If check is not nil, the intact batches are also passed to it.
@@ -83,7 +94,7 @@ func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (nex
 		return progress(next, bytes)
 	}
 	if from > s.base {
-		return s.next, 0, l.damage.verifySegment(s, uncached{s.file}, l.intactBoundary(s, from), nil, step)
+		return s.next, 0, l.damage.verifySegment(s, paced{s.file, &l.background.queue}, l.intactBoundary(s, from), nil, step)
 	}
 	rebuilt, err = l.verifyWithIndexes(s, true, step)
 	return s.next, rebuilt, err
@@ -94,7 +105,7 @@ func (l *Log) Scrub(from int64, progress func(next int64, bytes int) error) (nex
 func (l *Log) verifyWithIndexes(s *pinnedSegment, direct bool, progress func(next int64, bytes int) error) (rebuilt int, err error) {
 	var file io.ReaderAt = s.file
 	if direct {
-		file = uncached{s.file}
+		file = paced{s.file, &l.background.queue}
 	}
 	check, err := l.newIndexCheck(s)
 	if err == nil {

@@ -1,6 +1,8 @@
 package commitlog
 
 import (
+	"errors"
+
 	"odradek/broker/env"
 	"odradek/broker/env/sometimes"
 )
@@ -11,7 +13,7 @@ const (
 	// unsettledPerLogMax bounds the sealed segments of a log that are not settled.
 	unsettledPerLogMax = 32
 	// sealRequestsMax bounds the rolls that wait for a background task, over all logs that share a
-	// Files.
+	// Files. If that keeps more idle files open, its limit applies instead.
 	sealRequestsMax = 256
 )
 
@@ -51,40 +53,43 @@ func (sy *syncer) sealingLags() bool {
 	return i >= 0 && !sy.segments[i].durable()
 }
 
-// requestSeal asks the log's background task to settle the sealed segments. If sealRequestsMax
-// requests are already pending on the node, it settles them synchronously instead. The caller holds
-// writer.
+// requestSeal asks the log's background task to settle the sealed segments. If too many requests are
+// already pending on the node, it settles them synchronously instead. The caller holds writer.
 func (sy *syncer) requestSeal() {
-	seal := func() {
-		if err := sy.sealWithLock(); err != nil {
-			sy.logger.Error("sealing log segments failed", "dir", sy.dir, "error", err)
-		}
-	}
-	if sy.files.sealRequests.Add(1) > sealRequestsMax {
+	if int(sy.files.sealRequests.Add(1)) > max(sealRequestsMax, sy.files.max) {
 		sy.files.sealRequests.Add(-1)
-		seal()
-		return
+		sy.sealOrLog()
+	} else if sy.sealRequests.Add(1) == 1 {
+		sy.spawn(sy.serveSealRequests)
 	}
-	if sy.sealRequests.Add(1) > 1 {
-		return
+}
+
+// serveSealRequests is the background task. It takes another turn for the rolls that occur meanwhile.
+func (sy *syncer) serveSealRequests() {
+	served := sy.sealRequests.Load()
+	sy.sealOrLog()
+	sy.files.sealRequests.Add(-served)
+	if sy.sealRequests.Add(-served) > 0 {
+		sy.spawn(sy.serveSealRequests)
 	}
-	sy.sealing.Add(1)
-	sy.background(func() {
-		defer sy.sealing.Done()
-		for served := int32(1); served > 0; served = sy.sealRequests.Add(-served) {
-			seal()
-			sy.files.sealRequests.Add(-served)
-		}
-	})
+}
+
+func (sy *syncer) sealOrLog() {
+	if err := sy.sealWithLock(); err != nil && !errors.Is(err, ErrClosed) {
+		sy.logger.Error("sealing log segments failed", "dir", sy.dir, "error", err)
+	}
 }
 
 func (sy *syncer) sealWithLock() error {
 	sy.lock()
 	defer sy.unlock()
-	if err := sy.failed(); err != nil {
+	sy.mu.RLock()
+	err := sy.usable()
+	sy.mu.RUnlock()
+	if err != nil {
 		return err
 	}
-	err := sy.seal()
+	err = sy.seal()
 	sy.sealPending.Store(err != nil)
 	return err
 }
@@ -196,6 +201,9 @@ func (sy *syncer) advanceRecovery(segments []*segment, r recoveryPoint, entries 
 	}
 	if err := sy.audit.checkRecoveryAdvance(segments, r); err != nil {
 		return err
+	}
+	if err := sy.removeLight(); err != nil {
+		return sy.failUnlessFull("light checkpoint", err)
 	}
 	if err := sy.writeRecoveryPoint(r); err != nil {
 		return sy.failUnlessFull("recovery point", err)

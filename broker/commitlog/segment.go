@@ -37,9 +37,10 @@ type segment struct {
 	index   *index         // nil when it is only on the disk; see indexsearch.go
 	aborted abortedSummary // of the aborted transactions whose markers are here
 
-	// checkpointedSize is the size at the last checkpoint that Open could use, or 0. It is changed under
-	// Log.writer as well.
+	// checkpointedSize is the size at the last full checkpoint that Open could use, or 0. It and light are
+	// changed under Log.writer as well.
 	checkpointedSize int64
+	light            lightProgress
 
 	catalog *catalog // nil unless the expensive assertions know the batches
 

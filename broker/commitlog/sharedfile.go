@@ -16,10 +16,11 @@ import (
 // Files), and reopened by name when it is borrowed. So before such a file is deleted or renamed,
 // keepOpen must be called for the sake of its remaining readers.
 type sharedFile struct {
-	disk  env.Disk
-	name  string
-	files *Files
-	users atomic.Int32 // Invariant: > 0 while the file may be used
+	disk      env.Disk
+	name      string
+	files     *Files
+	writeback *writeback
+	users     atomic.Int32 // Invariant: > 0 while the file may be used
 	// truncating counts the truncations that are being prepared. The scrub yields to them.
 	truncating atomic.Int32
 	// written is the file position at which the last write ended. flushed is the value that written
@@ -37,7 +38,7 @@ type sharedFile struct {
 
 // share wraps the file of the segment at base. If f is nil, the file is opened on first use.
 func (d *directory) share(f env.File, base int64) *sharedFile {
-	s := &sharedFile{disk: d.disk, name: d.path(segmentName(base, logSuffix)), files: d.files, file: f}
+	s := &sharedFile{disk: d.disk, name: d.path(segmentName(base, logSuffix)), files: d.files, writeback: &d.background.writeback, file: f}
 	s.users.Store(1)
 	return s
 }
@@ -210,6 +211,7 @@ func (s *sharedFile) WriteAt(p []byte, offset int64) (int, error) {
 			s.flushed.Store(offset)
 		}
 		s.written.Store(offset + int64(n))
+		s.writeback.wrote(f, offset, n)
 	}
 	return n, err
 }

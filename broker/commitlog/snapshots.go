@@ -67,12 +67,16 @@ func (ps *producerStore) snapshotsUpTo(offset int64) int {
 
 // snapshotIfDue returns the snapshot for the end of a segment at offset, or nil if it gets none.
 func (s *producerState) snapshotIfDue(offset int64) []byte {
-	sizeMax := int64(snapshotHeaderSize + 12 + len(s.producers)*(snapshotProducerSize+batchesKept*snapshotBatchSize))
-	if s.damaged || sizeMax > max(s.replayBytes, smallSnapshotBytes) || buggify.Fires(buggify.SkipSnapshot) {
+	if s.damaged || s.snapshotBytesMax() > max(s.replayBytes, smallSnapshotBytes) || buggify.Fires(buggify.SkipSnapshot) {
 		return nil
 	}
 	s.replayBytes = 0
 	return s.snapshot(offset)
+}
+
+// snapshotBytesMax returns an upper bound for the size of a snapshot.
+func (s *producerState) snapshotBytesMax() int64 {
+	return int64(snapshotHeaderSize + 12 + len(s.producers)*(snapshotProducerSize+batchesKept*snapshotBatchSize))
 }
 
 // writeSnapshot calls write to store content as the snapshot file for offset, and adds the offset

@@ -119,7 +119,6 @@ func TestRetentionWorksIfItsSnapshotCannotBeWritten(t *testing.T) {
 // sparseLog is txnLog with only the snapshot at offset 8, as if there were very many producers.
 func sparseLog(t *testing.T, script string) (*Log, *memenv.Disk) {
 	l, disk := txnLog(t, script)
-	l.syncer.sealing.Wait()
 	must(t, l.producers.removeSnapshots(8))
 	if !slices.Equal(l.producers.snapshots, []int64{8}) {
 		t.Fatalf("snapshots are %v, want one at offset 8", l.producers.snapshots)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"sync"
 	"sync/atomic"
 
 	"odradek/broker/env"
@@ -17,7 +16,7 @@ type syncer struct {
 	*segmentList
 	producers        *producerStore
 	audit            *audit
-	background       func(f func())
+	spawn            func(f func()) // see Options.Go
 	prerequisiteFile string
 	owner            string
 	syncParent       func() error
@@ -32,6 +31,7 @@ type syncer struct {
 	sealPending     atomic.Bool     // sealing failed and must be retried
 	hasDigestFile   bool            // DigestFile may exist
 	storedDigests   []byte          // its content, or nil if that is unknown
+	hasLightFile    bool            // lightFile may exist
 	marks           []indexMark     // for the recovery point, and for the next one while that is written
 	spare           *segmentCopy    // for the next truncation, or nil
 
@@ -39,9 +39,8 @@ type syncer struct {
 	notes    epochNotes
 
 	syncFailed atomic.Bool // an fsync has failed
-	sealing    sync.WaitGroup
 	// sealRequests counts the segment rolls that the background sealing task has not handled yet.
-	// The task runs while the count is positive.
+	// The task is queued or running while the count is positive.
 	sealRequests atomic.Int32
 }
 

@@ -193,7 +193,7 @@ func (s *segment) reactivate(kept *segment) {
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = kept.firstTimestamp, kept.maxTimestamp, kept.maxTimestampOffset, kept.maxTimestampUnknown
 	s.inherited.exclude(extent{s.end(), boundary{noOffset, math.MaxInt64}})
 	s.inherited.stable, s.digest, s.digestUnchecked, s.fresh = 0, digest{known: s.size == 0}, false, freshness{}
-	s.parts, s.emptied = nil, kept.emptied
+	s.parts, s.emptied, s.light = nil, kept.emptied, lightProgress{}
 	if s.sealed || s.checkpointedSize > s.size {
 		s.checkpointedSize = 0
 	}
@@ -204,11 +204,14 @@ func (s *segment) reactivate(kept *segment) {
 	s.damage = slices.DeleteFunc(slices.Clone(s.damage), func(d Damage) bool { return d.Position >= s.size || d.end() > s.size })
 }
 
-// lowerRecoveryPoint ensures that neither the stored recovery point nor any producer snapshot is
+// lowerRecoveryPoint ensures that no stored recovery point, light checkpoint or producer snapshot is
 // past r. It writes the recovery point before it removes snapshots, because the old recovery point
 // depends on its snapshot. If a crash intervenes, Open removes the snapshots after the new recovery
 // point.
 func (sy *syncer) lowerRecoveryPoint(r recoveryPoint) error {
+	if err := sy.removeLight(); err != nil {
+		return err
+	}
 	past := sy.recovery.offset > r.offset
 	if past || sy.recovery.clean {
 		lower := r

@@ -54,8 +54,8 @@ type logDir struct {
 	scrubber   *scrubber
 	// checkpoint stores the high watermarks, and cleanerCheckpoint how far the logs are compacted.
 	checkpoint, cleanerCheckpoint *checkpointer
-	// logCheckpoints bounds what a recovery of the directory's logs reads.
-	logCheckpoints *commitlog.Checkpointer
+	// background paces the checkpoints, seals, deletions and scrubs of the directory's logs.
+	background *commitlog.Background
 	// unrecovered counts the logs of earlier processes that this one has not opened or deleted yet.
 	unrecovered atomic.Int32
 	// jobs opens, deletes and closes the directory's logs, num.recovery.threads.per.data.dir at a
@@ -83,7 +83,7 @@ func (m *Manager) openDir(cfg LogDir) (*logDir, error) {
 	d.cleanerCheckpoint = newCheckpointer(d, cleanerFile, appendCleanOffsets)
 	d.scrubber = &scrubber{dataDir: d, checkpoint: scrubCheckpoint{dataDir: d}}
 	d.jobs = &jobs{limit: int(m.cfg.RecoveryThreads), spawn: m.spawn}
-	d.logCheckpoints = commitlog.NewCheckpointer()
+	d.background = commitlog.NewBackground()
 	d.root = dirSyncer{disk: m.cfg.Disk, dir: d.path}
 	err := cfg.Err
 	if err == nil {

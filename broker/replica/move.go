@@ -241,7 +241,7 @@ func (mv *mover) openFuture(f *future) error {
 		}
 	}
 	log, err := commitlog.Open(disk, f.dir, settings.Log, commitlog.Options{Owner: LogOwner(mv.topicID, mv.index), Logger: mv.manager.cfg.Logger, Files: mv.manager.cfg.OpenFiles,
-		Checkpointer: f.dataDir.logCheckpoints})
+		Background: f.dataDir.background})
 	if err != nil {
 		return err
 	}

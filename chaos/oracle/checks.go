@@ -256,7 +256,7 @@ func limitChecks() []Check {
 		{"reads-unbounded", func(r *Run) bool { return r.Plan.DiskBounds.ReadBytes > 0 },
 			"A start, a truncation or a fetch read more from outside the page cache than the plan's `disk_bounds` allow."},
 		{"writes-held-up", nil,
-			"While only another topic's files were slow, a write took longer than the plan's `disk_bounds` allow."},
+			"While only another topic's files were slow, or the disk had only the node's own work, a write took longer than the plan's `disk_bounds` allow."},
 		{"told-late", func(r *Run) bool { return heals(r) && len(r.Plan.Side.Waiters) > 0 },
 			"A long poll kept waiting for two seconds after a matching record was acknowledged."},
 		{"maintenance-pause", all(heals, wrote, planned(limitsPauses)),

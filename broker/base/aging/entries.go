@@ -94,6 +94,11 @@ var (
 	MergedSegmentsMax = limit("merged-segments", 256, 4)
 	// UncheckpointedBytesMax is how much a log may append to its active segment before a checkpoint is due.
 	UncheckpointedBytesMax = limit("active-segment-checkpoint", 64<<20, 3<<10)
+	// UncheckpointedTotalMax is the same for all logs on a disk together. It is reached when a recovery
+	// uses one of the light checkpoints that it causes.
+	UncheckpointedTotalMax = limit("light-checkpoint", 512<<20, 3<<10)
+	// WritebackWindowBytes is how much of a segment is passed to the disk at a time.
+	WritebackWindowBytes = limit("writeback-window", 256<<10, 4<<10)
 	// DigestPartBytesMax is the most of a compacted segment that is compared with one sum.
 	DigestPartBytesMax = limit("digest-part-full", 8<<20, 128<<10)
 )
