@@ -142,12 +142,15 @@ func (l *Log) finishCheckpoint(c *checkpoint) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c.light != nil {
-		s.light = lightProgress{s.light.count + 1, c.light.Position}
+		s.lightSize, l.lightsLeft = c.mark.point.position, l.lightsLeft-1
 		return
 	}
 	s.index.unload(c.index.counts())
-	s.checkpointedSize, s.light = c.mark.point.position, lightProgress{}
+	s.checkpointedSize, l.lightsLeft = c.mark.point.position, lightsPerFull
 }
+
+// tail returns the size of the part after the last checkpoint. The caller holds mu or writer.
+func (s *segment) tail() int64 { return s.size - max(s.checkpointedSize, s.lightSize) }
 
 // isLarge reports whether the segment's state is worth restoring from its index files instead of its
 // batches. The caller holds mu or writer.

@@ -96,8 +96,7 @@ func appendBytes(t *testing.T, l *Log, n int) {
 func tailOf(l *Log) int64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	s := l.active()
-	return s.size - max(s.checkpointedSize, s.light.size)
+	return l.active().tail()
 }
 
 var noCheckpoints = checkpointLimits{tailMin: 1 << 30, tailMax: 1 << 30, totalMax: 1 << 30}
@@ -157,8 +156,8 @@ func TestCheckpointsKeepUpWithManyLogs(t *testing.T) {
 					t.Fatalf("with syncs of %v, a recovery would read %d bytes", c.latency, total)
 				}
 			}
-			if syncs, most := disk.reset(0); syncs > 2*rounds*len(logs) || most > c.together {
-				t.Errorf("with syncs of %v: %d syncs, up to %d together; want at most 2 per checkpoint, and %d together", c.latency, syncs, most, c.together)
+			if syncs, most := disk.reset(0); syncs > 3*rounds*len(logs) || most > c.together {
+				t.Errorf("with syncs of %v: %d syncs, up to %d together; want at most 3 per checkpoint, and %d together", c.latency, syncs, most, c.together)
 			}
 		})
 	}

@@ -374,7 +374,8 @@ func (u *crashModel) sync(*rapid.T) {
 
 // checkpoint makes a checkpoint, with another operation between its steps.
 func (u *crashModel) checkpoint(t *rapid.T) {
-	l, c := u.log, u.log.startCheckpoint(rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "tailMax"))
+	u.log.lightsLeft = rapid.IntRange(0, 1).Draw(t, "light")
+	l, c := u.log, u.log.startCheckpoint(math.MaxInt64)
 	if c == nil {
 		return
 	}

@@ -34,7 +34,8 @@ import (
 const (
 	lightVersion = 1
 	// lightsPerFull is how many light checkpoints follow each other. Until the next full one, the index
-	// entries stay in memory, and a recovery without lightFile reads their records.
+	// entries stay in memory, and a recovery without lightFile reads their records. The first series has a
+	// random length, so that the logs of a disk don't all need a full checkpoint at the same time.
 	lightsPerFull = 7
 	// lightEndBytes is how much of the end of the records is compared with lightHeader.EndCRC.
 	lightEndBytes = 512
@@ -51,12 +52,6 @@ type lightHeader struct {
 type lightCheckpoint struct {
 	lightHeader
 	owner, mark, offsets, times, aborted, epochs, snapshot []byte
-}
-
-// lightProgress describes a segment's light checkpoints since its last full one.
-type lightProgress struct {
-	count int
-	size  int64 // of the segment at the last of them
 }
 
 func (c *lightCheckpoint) sections() []*[]byte {
@@ -99,8 +94,8 @@ func decodeLight(content []byte) (c *lightCheckpoint, ok bool) {
 // recovery. The caller holds writer and mu.
 func (l *Log) allowsLight(s *segment, tailMax int64) bool {
 	stateBytes := l.producers.snapshotBytesMax() + int64(len(s.index.aborted))*abortedEntrySize
-	return s.light.count < lightsPerFull && s.size-s.checkpointedSize < tailMax && !s.needsDigest() && l.damage.trustsAborted() &&
-		stateBytes <= max((s.size-max(s.checkpointedSize, s.light.size))/4, smallSnapshotBytes)
+	return l.lightsLeft > 0 && s.size-s.checkpointedSize < tailMax && !s.needsDigest() && l.damage.trustsAborted() &&
+		stateBytes <= max(s.tail()/4, smallSnapshotBytes)
 }
 
 // newLight returns the light checkpoint for m, the mark of s, without its EndCRC. The caller holds

@@ -26,7 +26,8 @@ func lightLog(t *testing.T, afterFull bool) (*Log, *memenv.Disk) {
 		must(t, fullCheckpoint(l))
 	}
 	appendRounds(t, l, 50, 8000)
-	if must(t, lightCheckpointOf(l)); l.active().light.count != 1 {
+	l.lightsLeft = 1
+	if must(t, lightCheckpointOf(l)); l.active().lightSize == 0 {
 		t.Fatal("the checkpoint is not light")
 	}
 	appendRounds(t, l, 1, 8000)

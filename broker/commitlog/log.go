@@ -36,6 +36,7 @@ type Log struct {
 	firstBatches firstBatchNotes // guarded by writer
 	onReadError  func(*Log, error)
 	reportedTail int64 // guarded by writer
+	lightsLeft   int   // likewise; before the next full checkpoint
 
 	// These serialize the preparations in prepare.go, and are acquired before any other lock.
 	preparingStart syncLock

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -64,7 +65,7 @@ func Open(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
 }
 
 func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log, error) {
-	l := &Log{onReadError: opts.OnReadError}
+	l := &Log{onReadError: opts.OnReadError, lightsLeft: rand.IntN(lightsPerFull + 1)}
 	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files, background: opts.Background}
 	l.damage = damageTracker{segmentList: &l.segmentList, onDamage: opts.OnDamage}
 	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState(), recreated: opts.Recreated}

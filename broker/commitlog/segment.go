@@ -37,10 +37,9 @@ type segment struct {
 	index   *index         // nil when it is only on the disk; see indexsearch.go
 	aborted abortedSummary // of the aborted transactions whose markers are here
 
-	// checkpointedSize is the size at the last full checkpoint that Open could use, or 0. It and light are
-	// changed under Log.writer as well.
-	checkpointedSize int64
-	light            lightProgress
+	// checkpointedSize is the size at the last full checkpoint that Open could use, or 0.
+	// lightSize is the same for a light one. Both are changed under Log.writer as well.
+	checkpointedSize, lightSize int64
 
 	catalog *catalog // nil unless the expensive assertions know the batches
 

@@ -193,7 +193,7 @@ func (s *segment) reactivate(kept *segment) {
 	s.firstTimestamp, s.maxTimestamp, s.maxTimestampOffset, s.maxTimestampUnknown = kept.firstTimestamp, kept.maxTimestamp, kept.maxTimestampOffset, kept.maxTimestampUnknown
 	s.inherited.exclude(extent{s.end(), boundary{noOffset, math.MaxInt64}})
 	s.inherited.stable, s.digest, s.digestUnchecked, s.fresh = 0, digest{known: s.size == 0}, false, freshness{}
-	s.parts, s.emptied, s.light = nil, kept.emptied, lightProgress{}
+	s.parts, s.emptied, s.lightSize = nil, kept.emptied, 0
 	if s.sealed || s.checkpointedSize > s.size {
 		s.checkpointedSize = 0
 	}
