@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/term"
 
 	"odradek/broker/base/quote"
 )
@@ -102,11 +103,9 @@ func (s *escapingWriter) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// IsTerminal reports whether a file is a character device, such as a terminal.
-func IsTerminal(file *os.File) bool {
-	info, err := file.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
+// IsTerminal reports whether a file is a terminal. Other character devices, such as /dev/null, are
+// not.
+func IsTerminal(file *os.File) bool { return term.IsTerminal(int(file.Fd())) }
 
 // ReadsTerminal reports whether in reads from a terminal.
 func ReadsTerminal(in io.Reader) bool {

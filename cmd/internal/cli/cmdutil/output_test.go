@@ -2,6 +2,7 @@ package cmdutil
 
 import (
 	"bytes"
+	"os"
 	"testing"
 )
 
@@ -15,5 +16,16 @@ func TestControlCharactersAreEscaped(t *testing.T) {
 	}
 	if want := "a\tb\n" + `\x1b[2J\x0dü\u009b\xff\u202e`; out.String() != want {
 		t.Errorf("%q, want %q", out.String(), want)
+	}
+}
+
+func TestNullDeviceIsNoTerminal(t *testing.T) {
+	null, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	if IsTerminal(null) {
+		t.Errorf("IsTerminal(%s) = true, want false", os.DevNull)
 	}
 }
