@@ -3,6 +3,8 @@ package replica
 import (
 	"slices"
 	"time"
+
+	"odradek/broker/record"
 )
 
 const (
@@ -80,7 +82,10 @@ func (d *refetchDetector) reader(replicaID int32) *refetches {
 // watchRefetches schedules a verification of the fetched records if the reader seems to be stuck on
 // them. rp.mu is held.
 func (rp *repairer) watchRefetches(req *FetchRequest) {
-	if !req.Again && rp.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
+	// A reader with a backlog in many partitions repeats the offsets of all those that did not fit
+	// in its last response. It has not received their records, so it can't be stuck on them.
+	responseFull := req.MaxBytes < record.HeaderSize && !req.AtLeastOne
+	if !req.Again && !responseFull && rp.refetches.observe(req.ReplicaID, req.Offset, time.Now) {
 		rp.scheduleVerify(req.Offset, req.MaxBytes)
 	}
 }
