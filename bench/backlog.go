@@ -34,15 +34,24 @@ func (r *run) consumeConcurrently(ctx context.Context, ready chan<- struct{}, wr
 	if !sleepUntil(ctx, time.Now().Add(duration(r.BacklogSeconds))) {
 		return context.Cause(ctx)
 	}
-	if r.ColdBacklog {
-		if err := evictTopics(r.DataDirs, r.topics); err != nil {
-			return fmt.Errorf("evict the backlog: %w", err)
-		}
-		close(r.evicted)
+	if err := r.evictBacklog(); err != nil {
+		return err
 	}
 	backlog, _ := r.produced.counts()
 	r.catchUp.start(backlog, backlog*int64(r.readers()), time.Now())
 	return r.consume(ctx, make(chan struct{}), written)
+}
+
+// evictBacklog implements Workload.ColdBacklog.
+func (r *run) evictBacklog() error {
+	if !r.ColdBacklog {
+		return nil
+	}
+	if err := evictTopics(r.DataDirs, r.topics); err != nil {
+		return fmt.Errorf("evict the backlog: %w", err)
+	}
+	close(r.evicted)
+	return nil
 }
 
 // evictTopics removes the topics' segments below dirs from the page cache, and no other files.

@@ -130,6 +130,7 @@ func TestInvalidWorkloadsAreRejected(t *testing.T) {
 		`{"records": 1, "client": "batches", "rate": 5}`, `{"records": 1, "record_bytes": 5, "record_sizes": [{"bytes": 1, "share": 1}]}`,
 		`{"records": 1, "record_sizes": [{"bytes": 1}]}`, `{"records": 1, "record_sizes": [{"bytes": -1, "share": 1}]}`, `{"records": 1, "key_skew": 1}`,
 		`{"records": 1, "transaction_records": 5, "acks": "1"}`, `{"records": 1, "backlog_seconds": 1}`, `{"seconds": 1, "read": "beside", "backlog_seconds": 1}`, `{"records": 1, "rate": -5}`,
+		`{"records": 1, "cold_backlog": true, "read": "no"}`, `{"records": 1, "cold_backlog": true, "read": "beside"}`,
 		`{"records": 1, "topics": -1}`, `{"records": 1, "partitions": -1}`, `{"records": 1, "producers": -1}`, `{"records": 1, "consumers": -1}`, `{"records": 1, "seconds": -1}`,
 		`{"records": 1, "max_fetch_bytes": -1}`, `{"records": 1, "batch_bytes": -1}`, `{"records": 1, "replication_factor": -2}`, `{"records": 1} {"records": 2}`, `{"records": 1} and more`,
 	} {

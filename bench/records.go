@@ -21,6 +21,9 @@ import (
 // larger than the number of records in a batch, so that a producer never blocks while it fills one.
 const bufferedRecordsMax = 50_000
 
+// bufferedBytesMax limits the same buffer for large records, unless a single batch is larger.
+const bufferedBytesMax = 64 << 20
+
 // preciseProducersMax is the largest number of producers that wait with precise.Sleep.
 const preciseProducersMax = 4
 
@@ -59,6 +62,7 @@ func (r *run) topicSets() [][]string {
 func (r *run) produceOne(ctx context.Context, number int, sets [][]string, began time.Time, sequence *atomic.Int64) error {
 	options := []kgo.Opt{
 		kgo.ProducerBatchCompression(compressions[r.Compression]), kgo.MaxBufferedRecords(bufferedRecordsMax),
+		kgo.MaxBufferedBytes(max(bufferedBytesMax, int(r.BatchBytes))),
 		kgo.ProducerBatchMaxBytes(r.BatchBytes), kgo.RequiredAcks(acknowledgments[r.Acks]), kgo.ProducerLinger(time.Duration(r.LingerMs) * time.Millisecond),
 	}
 	if r.Acks != "all" {

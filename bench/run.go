@@ -267,6 +267,9 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	close(written)
 	consume := produce
 	if r.Read == readAfter {
+		if err := r.evictBacklog(); err != nil {
+			return nil, err
+		}
 		if consume, err = newGauge(r.PIDs, r.wire); err != nil {
 			return nil, err
 		}

@@ -103,3 +103,22 @@ func TestEvictionNeedsSegmentsOfTheWorkload(t *testing.T) {
 		t.Error("got no error for a directory that has only another topic")
 	}
 }
+
+// The broker's disk is in memory, so the eviction finds no segment and fails the run.
+func TestColdBacklogIsEvictedBeforeALaterRead(t *testing.T) {
+	withBroker(t, func(t *testing.T, c *brokertest.Cluster) {
+		_, err := runWorkload(t, c, `{"records": 10, "cold_backlog": true}`, Options{DataDirs: []string{t.TempDir()}})
+		if err == nil || !strings.Contains(err.Error(), "evict the backlog") {
+			t.Errorf("got the error %v, want a failed eviction", err)
+		}
+	})
+}
+
+// Without a rate, a producer would otherwise buffer 50,000 records of any size.
+func TestProducerBuffersFewLargeRecords(t *testing.T) {
+	r := runWithFaults(t, `{"record_bytes": 1000000, "batch_bytes": 1048576, "records": 80, "seconds": 1, "read": "no"}`,
+		brokertest.Fault{Key: kmsg.Produce, Delay: 2 * time.Second, Times: 1})
+	if want := int64(bufferedBytesMax/1_000_000 + 1); r.Produce.Records > want {
+		t.Errorf("the producer accepted %d records while the broker did not respond, want at most %d", r.Produce.Records, want)
+	}
+}

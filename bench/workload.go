@@ -73,8 +73,9 @@ type Workload struct {
 	BacklogSeconds float64 `json:"backlog_seconds,omitempty"`
 	MaxFetchBytes  int32   `json:"max_fetch_bytes,omitempty"` // the maximum size of a fetch response
 	FetchWaitMs    int     `json:"fetch_wait_ms,omitempty"`   // fetch.max.wait.ms; 0 for 5 seconds
-	// ColdBacklog evicts the backlog from the page cache before the consumers start. It requires
-	// Options.DataDirs. A lead-in lasts at least until then.
+	// ColdBacklog evicts the backlog from the page cache before the consumers start. If they read
+	// "after" the producers, the backlog is all records. It requires Options.DataDirs. A lead-in
+	// lasts at least until the eviction.
 	ColdBacklog bool `json:"cold_backlog,omitempty"`
 
 	// Rate is the total records per second of all producers, or 0 for no limit.
@@ -217,8 +218,8 @@ func (w Workload) check() error {
 		return fmt.Errorf(`lead_in_seconds %v: requires read "beside" or "no"`, w.LeadInSeconds)
 	case w.CommitEachPoll && w.Groups == 0:
 		return fmt.Errorf("commit_each_poll: requires groups")
-	case w.ColdBacklog && w.BacklogSeconds == 0:
-		return fmt.Errorf("cold_backlog: requires backlog_seconds")
+	case w.ColdBacklog && w.BacklogSeconds == 0 && w.Read != readAfter:
+		return fmt.Errorf(`cold_backlog: requires backlog_seconds or read "after"`)
 	case w.Text && w.Compressible > 0:
 		return fmt.Errorf("text: can't be combined with compressible")
 	case w.Acks == "0" && w.Client == clientBatches:

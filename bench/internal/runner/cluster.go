@@ -5,7 +5,6 @@ package main
 import (
 	"cmp"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"fmt"
 	"maps"
 	"os"
@@ -14,13 +13,11 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/bench/internal/jit"
 	"odradek/bench/internal/results"
-	"odradek/broker/base/authority"
 )
 
 // A spec describes the cluster that a row needs.
@@ -39,7 +36,7 @@ type spec struct {
 const (
 	plainListener = iota
 	controllerListener
-	extraListener   // for TLS, or for the other nodes with zones
+	extraListener   // for TLS with SCRAM, or for the other nodes with zones
 	relayListener   // in front of that with zones
 	metricsListener = relayListener
 )
@@ -84,7 +81,7 @@ func (r *run) newCluster(s spec) {
 		c.spec.settings = append(c.spec.settings, "remote.log.storage.url=file://"+store, "remote.log.deleted.topic.retention.ms=10000")
 	}
 	if s.tls {
-		r.must(c.writeKeystore())
+		r.must(c.configureTLS())
 	}
 	r.cluster = c
 }
@@ -92,23 +89,6 @@ func (r *run) newCluster(s spec) {
 func (c *cluster) voters() int { return cmp.Or(c.spec.voters, min(c.spec.nodes, 3)) }
 
 func (c *cluster) storeDir() string { return filepath.Join(c.dir, "tier") }
-
-func (c *cluster) writeKeystore() error {
-	until := time.Now().AddDate(1, 0, 0)
-	ca, err := authority.New("benchmark", until)
-	if err != nil {
-		return err
-	}
-	node, err := ca.Issue(pkix.Name{CommonName: "node"}, until, "127.0.0.1")
-	if err != nil {
-		return err
-	}
-	name := filepath.Join(c.dir, "node.pem")
-	c.roots = x509.NewCertPool()
-	c.roots.AddCert(ca.Certificate)
-	c.spec.settings = append(c.spec.settings, "ssl.keystore.location="+name, "ssl.keystore.type=PEM", "ssl.enabled.protocols=TLSv1.3", "ssl.cipher.suites=TLS_AES_128_GCM_SHA256")
-	return os.WriteFile(name, []byte(node.KeyPEM()+node.CertificatePEM()), 0o600)
-}
 
 // address returns where a node listens. For Kafka, the last digit is the ID, and the ID 0 gives the
 // script's pattern for all nodes. odradek can have up to 19 nodes, or 5 with further listeners.
@@ -134,7 +114,7 @@ func (c *cluster) addresses(listener int) (all []string) {
 func (c *cluster) listeners(id int) []string {
 	list := "listeners=PLAINTEXT://" + c.address(id, plainListener) + ",CONTROLLER://" + c.address(id, controllerListener)
 	extra := c.address(id, extraListener)
-	const protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SSL,NODES:PLAINTEXT"
+	const protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SASL_SSL,NODES:PLAINTEXT"
 	switch {
 	case c.spec.tls:
 		return []string{list + ",TLS://" + extra, protocols, "inter.broker.listener.name=PLAINTEXT"}
@@ -164,6 +144,9 @@ func (r *run) startNodes() {
 		r.parallel(c.spec.nodes, c.spec.nodes, func(_, i int) { r.launch(i + 1) })
 	}
 	r.connect()
+	if c.spec.tls {
+		r.createUser()
+	}
 }
 
 func (c *cluster) kafkaEnv() []string {

@@ -23,7 +23,8 @@ import (
 var (
 	peerSuite = comparison("odradek compared with Apache Kafka", map[string]string{
 		"ROWS": "produce_100B_rf1 produce_1KB_rf1 produce_1KB_rf3 tls_1KB_rf1 durable_1KB_rf1 durable-16-producers_1KB_rf1 lz4_1KB_rf1 zstd_1KB_rf1 " +
-			"java_100B_rf1 java_1KB_rf1 1000-partitions_1KB_rf1 latency_1KB_rf1 latency_1KB_rf3 idle_rf1 start_rf1 first-record_rf1 limit_1KB limit-latency_1KB",
+			"java_100B_rf1 java_1KB_rf1 1000-partitions_1KB_rf1 latency_1KB_rf1 latency_1KB_rf3 idle_rf1 start_rf1 first-record_rf1 limit_1KB limit-latency_1KB " +
+			"keyed_tls_rf1 keyed_100B_rf1 keyed_1MB_rf1 keyed_1000-partitions_rf1 cold-read_rf1",
 	})
 	chaosSuite = comparison("Latency and interruptions under faults", map[string]string{
 		"ROWS": "chaos_leader-kill_rf3 chaos_rolling-restart_rf3 chaos_reassignment_rf3 chaos_slow-disk_rf3 chaos_rebalance_rf3", "WARMUP": "60",
@@ -75,7 +76,8 @@ func peerRows(*options) (rows []row) {
 			add(kind+"_1KB", preset(kind+"-1KB"), " Both brokers sync each write (flush.messages=1).")
 		}
 		add("1000-partitions_1KB", wide, " It has 1,000 partitions here.")
-		add("tls_1KB", encrypted, " Clients use TLS 1.3, with the same kind of certificate and the same cipher on both sides.")
+		add("tls_1KB", encrypted, tlsRemark)
+		rows = append(rows, keyedRows(nodes)...)
 		rows = append(rows, javaRow("java_100B"+rf, nodes, 100, 2_000_000), javaRow("java_1KB"+rf, nodes, 1000, 500_000),
 			coordinatorRow("commit"+rf, "Sequential transactions of one record: EndTxn alone, and the whole loop.", spec{nodes: nodes}, measureCommits))
 	}

@@ -75,7 +75,7 @@ func trafficRows(*options) []row {
 	durable.sides = []string{odradek, kafka, baseline, bare}
 	zones := fixed("zones", "transactions", fmt.Sprintf(" Relays add a round trip of %v between the brokers.", zoneRoundTrip))
 	zones.cluster, zones.portable = spec{nodes: 3, zones: true}, false
-	rows = append(rows, durable, zones, fixed("tls", "50-producers", " Clients use TLS."),
+	rows = append(rows, durable, zones, fixed("tls", "50-producers", tlsRemark),
 		fixed("backlog", "backlog", " The consumer starts late, and reads from disk. Latency ends at the acknowledgement."))
 	for _, fault := range [][2]string{{"leader-pause", "SIGSTOP"}, {"leader-kill", "SIGKILL"}} {
 		rows = append(rows, row{name: fault[0], cluster: cluster, measure: measureFailover,

@@ -4,7 +4,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -149,18 +148,24 @@ func (v volume) reportWait(name string, action func()) {
 	v.report(name+": another topic waits", "s", float64(v.observe(action).Max())/1e6)
 }
 
+// coldRead reads the large topic to its end. A read that stopped earlier would pay for the
+// kernel's read-ahead in every partition, without receiving those records.
 func (v volume) coldRead() {
+	ends, err := kadm.NewClient(v.client).ListEndOffsets(v.ctx, largeTopic)
+	v.must(cmp.Or(err, ends.Error()))
+	var records int64
+	ends.Each(func(end kadm.ListedOffset) { records += end.Offset })
 	latency := v.observe(func() {
 		consumer := v.newClient(kgo.ConsumeTopics(largeTopic))
 		defer consumer.Close()
-		const duration = 12 * time.Second
-		ctx, cancel := context.WithTimeout(v.ctx, duration)
-		defer cancel()
-		records := 0
-		for ctx.Err() == nil {
-			records += consumer.PollFetches(ctx).NumRecords()
-		}
-		v.report("a consumer reads cold data", "MB/s", float64(records)*volumeRecordBytes/1e6/duration.Seconds())
+		took := timed(func() {
+			for left := records; left > 0; {
+				fetches := consumer.PollFetches(v.ctx)
+				v.must(fetches.Err())
+				left -= int64(fetches.NumRecords())
+			}
+		})
+		v.report("a consumer reads all cold data", "MB/s", float64(records)*volumeRecordBytes/1e6/took)
 	})
 	v.report("a consumer reads cold data: producer's p99", "ms", float64(latency.ValueAtQuantile(99))/1e3)
 }

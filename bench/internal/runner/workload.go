@@ -4,7 +4,6 @@ package main
 
 import (
 	"cmp"
-	"crypto/tls"
 	"fmt"
 	"os"
 	"os/exec"
@@ -60,7 +59,7 @@ func (r *run) apply(l load) *bench.Result {
 		Control: r.control(), Trouble: l.faults, Progress: l.progress,
 	}
 	if l.tls {
-		target.BootstrapServers, target.Dial = r.addresses(extraListener), (&tls.Dialer{Config: &tls.Config{RootCAs: r.roots}}).DialContext
+		r.useTLS(&target)
 	}
 	result, err := l.Run(r.ctx, target)
 	r.must(err)
@@ -86,17 +85,27 @@ func (r *run) applyUndisturbed(l load) *bench.Result {
 	}
 }
 
-// warmUpWith warms the side up with a workload, without its faults and delays.
-func (r *run) warmUpWith(l load) {
-	l.faults, l.LeadInSeconds, l.WarmupSeconds, l.BacklogSeconds, l.ColdBacklog = nil, 0, 0, 0, false
-	l.Seconds = min(l.Seconds, warmupRunSecondsMax)
-	l.Workload = l.Scaled(r.scale)
-	r.warmUp(func() float64 { return float64(r.apply(l).Produce.Records) })
+// warmUpWith warms the side up with some workloads in turn, without their faults and delays.
+func (r *run) warmUpWith(loads ...load) {
+	r.warmUp(func() (records float64) {
+		for _, l := range loads {
+			l.faults, l.LeadInSeconds, l.WarmupSeconds, l.BacklogSeconds, l.ColdBacklog = nil, 0, 0, 0, false
+			l.Seconds = min(l.Seconds, warmupRunSecondsMax)
+			l.Workload = l.Scaled(r.scale)
+			records += float64(r.apply(l).Produce.Records)
+		}
+		return records
+	})
 }
 
 // measureLoad warms the side up with a workload, and then measures it.
 func (r *run) measureLoad(l load) *bench.Result {
 	r.warmUpWith(l)
+	return r.measureWarm(l)
+}
+
+// measureWarm measures a workload on a side that is already warm.
+func (r *run) measureWarm(l load) *bench.Result {
 	l.Workload = l.Scaled(r.scale)
 	if l.faults != nil {
 		l.faults = scaledFaults(*l.faults, r.scale)
