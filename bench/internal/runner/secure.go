@@ -8,6 +8,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,12 +17,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"odradek/bench"
+	"odradek/bench/internal/rawconn"
 	"odradek/broker/base/authority"
-	"odradek/broker/env"
-	"odradek/broker/secure"
 )
 
 // tlsRemark completes the method of a row whose clients use the TLS listener.
@@ -74,16 +76,35 @@ func (c *cluster) useTLS(target *bench.Options) {
 
 func (c *cluster) tlsDialer() *tls.Dialer { return &tls.Dialer{Config: &tls.Config{RootCAs: c.roots}} }
 
-func (c *cluster) dialAuthenticated(ctx context.Context, _, address string) (net.Conn, error) {
-	return secure.WithMechanism(clientNet{dialer: c.tlsDialer()}, tlsUser.AsSha512Mechanism(), "odradek-bench").Dial(ctx, address)
+func (c *cluster) dialAuthenticated(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := c.tlsDialer().DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if err := logIn(ctx, conn); err != nil {
+		return nil, errors.Join(fmt.Errorf("log in at %s: %w", address, err), conn.Close())
+	}
+	return conn, nil
 }
 
-// clientNet is a network that can only dial.
-type clientNet struct {
-	env.Net
-	dialer *tls.Dialer
-}
-
-func (n clientNet) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return n.dialer.DialContext(ctx, "tcp", address)
+// logIn authenticates a connection that no client library manages, as tlsUser.
+func logIn(ctx context.Context, conn net.Conn) error {
+	const responseBytesMax = 4 << 10
+	mechanism, responses := tlsUser.AsSha512Mechanism(), rawconn.Reader{In: conn}
+	var handshake kmsg.SASLHandshakeResponse
+	err := responses.RoundTrip(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()}, &handshake, responseBytesMax)
+	if err := cmp.Or(err, codeError("handshake", handshake.ErrorCode)); err != nil {
+		return err
+	}
+	session, message, err := mechanism.Authenticate(ctx, "")
+	for done := false; err == nil && !done; {
+		var resp kmsg.SASLAuthenticateResponse
+		err = responses.RoundTrip(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}, &resp, responseBytesMax)
+		if err := cmp.Or(err, codeError("authenticate", resp.ErrorCode)); err != nil {
+			return err
+		}
+		done, message, err = session.Challenge(resp.SASLAuthBytes)
+	}
+	return err
 }
