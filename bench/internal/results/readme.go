@@ -22,7 +22,7 @@ var headlines = []struct{ text, report, row, figure string }{
 	{"[Longest gap in a partition's writes] after the active controller's machine vanishes", "lasting-faults", "vanished-controller", "gap in writes"},
 	{"[Restart after `kill -9`] with 2 GB in 1,000 partitions, on a volume whose reads, but not writes, are limited to 125 MB/s", "bench-volume", "2GB-1000", "start after kill -9"},
 	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions, on the same volume", "bench-volume", "20GB-1000", "start after kill -9"},
-	{"[Reading uncached records] with 2 GB in 1,000 partitions, on the same volume", "bench-volume", "2GB-1000", "a consumer reads cold data"},
+	{"[Reading uncached records] with 600 MB in 200 partitions, from one node whose disk is not limited", "bench-peer", "cold-read_rf1", "consume"},
 }
 
 // headlineTable returns the README's table and chart. It shows Kafka's figure only if the same run
@@ -43,7 +43,7 @@ func headlineTable(reports map[string]*Report) (string, error) {
 			return "", fmt.Errorf("the README needs the figure %q of the row %s in %s", h.figure, h.row, h.report)
 		}
 		cell := func(side string) string {
-			s := row.Summary(side, h.figure, 0)
+			s := Summary{Sample: row.Summary(side, h.figure, 0).Sample} // without the bottleneck
 			switch {
 			case s.Sample == nil || !row.alternated(Odradek, side):
 				return missing
