@@ -178,7 +178,7 @@ func isStorageError(result replica.FetchResult) bool { return result.Err == kerr
 // offsetsAdvanced reports whether partition i has new offsets that the fetching follower must learn
 // immediately.
 //
-// A new log start offset is always urgent, because DeleteRecords waits for followers to adopt it. A
+// A new log start offset is urgent once, because DeleteRecords waits for followers to adopt it. A
 // new high watermark is urgent only if consumers fetch from followers: they cannot see committed
 // records until the follower knows the high watermark. Otherwise it is sent with the next records.
 func (r *fetchRun) offsetsAdvanced(i int, again bool) bool {
@@ -186,8 +186,11 @@ func (r *fetchRun) offsetsAdvanced(i int, again bool) bool {
 	if !again && !r.session.incremental {
 		entry.sentHighWatermark = result.HighWatermark // a full response always includes it
 	}
-	// A follower that is slow to adopt the offset would otherwise fetch in a busy loop.
-	isNews := !result.StartMayLag || r.session.incremental && result.LogStartOffset != entry.sentLogStartOffset
+	// A follower keeps fetching while it stores the offset, and would otherwise do so in a busy loop.
+	isNews := !result.StartMayLag
+	if r.session.incremental {
+		isNews = result.LogStartOffset != entry.sentLogStartOffset
+	}
 	return result.LogStartOffset > entry.logStartOffset && isNews ||
 		r.notifyHighWatermark[i] && result.HighWatermark > entry.sentHighWatermark
 }

@@ -127,12 +127,15 @@ func (s *fetchSession) releaseIfDropped() {
 func (s *fetchSession) mustReport(entry *fetchEntry, result *replica.FetchResult) bool {
 	changed := recordBytes(result) > 0 || result.Err != nil || result.DivergingEpoch != nil || result.PreferredReadReplica >= 0 ||
 		result.HighWatermark != entry.sentHighWatermark || result.LogStartOffset != entry.sentLogStartOffset
-	// A follower doesn't adopt the log start offset from a response that it ignores, or that reports
-	// a divergence. Its fetches don't wait until it has (see offsetsAdvanced), so it must get it again.
+	// A follower doesn't adopt the log start offset from a response that it ignores, so it gets the
+	// offset again until it has.
 	changed = changed || s.reader.replicaID >= 0 && result.LogStartOffset > entry.logStartOffset
 	entry.sentHighWatermark, entry.sentLogStartOffset = result.HighWatermark, result.LogStartOffset
 	if result.Err != nil {
 		entry.sentHighWatermark = -1 // so that recovery from the error is reported too
+	}
+	if result.DivergingEpoch != nil {
+		entry.sentLogStartOffset = -1 // the follower only truncates: see offsetsAdvanced
 	}
 	return changed || !s.incremental
 }

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A truncation and a new log start offset need several fsyncs, and an election or a retention check
-// causes them in many partitions at the same time. A fetcher therefore applies such responses in
-// background jobs. A partition whose job is slow leaves the fetch session until it has finished, and
-// the fetcher does not acquire that partition's lock meanwhile.
+// A truncation needs several fsyncs, and an election causes truncations in many partitions at the same
+// time. A fetcher therefore applies such responses in background jobs. A partition whose job is slow
+// leaves the fetch session until it has finished, and the fetcher does not acquire that partition's lock
+// meanwhile. A partition that only stores a new log start offset stays in the session (followerstart.go).
 
 const (
 	// diskWaitMax is how long a fetcher waits for the jobs of one response before it continues without
@@ -20,23 +20,21 @@ const (
 	// diskPollInterval is how often it then checks them. Interrupting the fetch in flight instead would
 	// cost a new connection and a full request for each job.
 	diskPollInterval = 20 * time.Millisecond
+	// emptyRoundPause follows a response without records while a log start offset is being stored. Until
+	// that offset is reported, a leader of release 0.8.0 responds to every fetch immediately.
+	emptyRoundPause = time.Millisecond
 )
 
 // replicate applies one partition's part of a response.
 func (f *fetcher) replicate(fe *sessionPartition, part *kmsg.FetchResponseTopicPartition) {
-	// A tiered follower may keep a lower start offset for long, so only a change counts.
-	movesStart := part.LogStartOffset > fe.at.logStartOffset && part.LogStartOffset != fe.leaderStart
-	if part.ErrorCode != 0 || part.DivergingEpoch.EndOffset < 0 && !movesStart {
+	if part.ErrorCode != 0 || part.DivergingEpoch.EndOffset < 0 {
 		f.reschedule(fe, fe.partition.replicate(f.source, fe.at, part))
+		f.storingStart = f.storingStart || part.LogStartOffset > fe.at.logStartOffset && fe.partition.isStoringStart()
 		return
 	}
-	fe.leaderStart = part.LogStartOffset
 	detached := detachResponse(part)
 	f.startJob(fe, func(p *Partition, at position) (err error) {
 		d := detached.DivergingEpoch
-		if d.EndOffset < 0 {
-			return p.replicate(f.source, at, detached)
-		}
 		p.withPreparedTruncation(f.source, at, d.Epoch, d.EndOffset, func() { err = p.replicate(f.source, at, detached) })
 		return err
 	})

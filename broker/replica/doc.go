@@ -28,7 +28,7 @@
 //   - Every replica that the controller might consider in sync has all committed records. While an
 //     ISR change is in flight, the high watermark therefore waits for the members of both the old
 //     and the new set. A follower joins only when it has reached both the high watermark and the
-//     start of the leader's epoch.
+//     start of the leader's epoch, and has stored the leader's log start offset.
 //   - The high watermark does not advance while the ISR is smaller than min.insync.replicas
 //     (KIP-966), and never decreases while a node leads.
 //   - A leader without a lease acknowledges no record that only it has (unconfirmed.go).
@@ -89,7 +89,8 @@
 // # Retention and compaction
 //
 // The leader decides retention, and moves the log start offset. Followers learn it with their next
-// fetch. DeleteRecords completes when all live replicas have moved theirs.
+// fetch, and store it while they keep fetching (followerstart.go). DeleteRecords completes when all
+// live replicas have stored theirs.
 //
 // Each replica compacts on its own, except while it moves between directories. The cleaner scans
 // the logs once, cleans all that are due, the dirtiest first, and scans again. Its checkpoint is
@@ -204,9 +205,8 @@
 //
 // Locks are acquired in this order: Partition.mu, then the locks of the shared components
 // (fetchers, alterSender, lagChecker, inbox), then Manager.mu. None is held during network I/O.
-// During an fsync, only the partition's own lock is held, mainly while a follower truncates its log
-// or adopts the leader's start offset. Fetchers leave both to background jobs (diskwait.go).
-// Retention and DeleteRecords store the start offset before they acquire the lock (prepare.go), and a
-// leader reads old records for its followers in the background (prefetch.go). Callbacks run without
-// any of these locks.
+// During an fsync, only the partition's own lock is held, mainly while a follower truncates its log,
+// which fetchers leave to background jobs (diskwait.go). Leaders and followers store a start offset
+// before they acquire the lock (prepare.go), and a leader reads old records for its followers in the
+// background (prefetch.go). Callbacks run without any of these locks.
 package replica

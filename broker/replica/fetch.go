@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -400,6 +401,14 @@ func (p *Partition) followerFetched(f *progress, req *FetchRequest) {
 		p.watchLag()
 	}
 	p.releaseDeletions()
+	p.expandISR(f)
+}
+
+// expandISR proposes to add a follower to the ISR if it may join. p.mu is held.
+func (p *Partition) expandISR(f *progress) {
+	if slices.Contains(p.lead.isr.committed, f.id) || !p.hasStoredStart(f) {
+		return
+	}
 	if change := p.lead.proposeExpand(f, p.highWatermark, p.mayJoin); change != nil {
 		p.manager.alter.propose(p, change)
 	}

@@ -68,6 +68,9 @@ type fetcher struct {
 	idleness idleTracker
 	audit    fetcherAudit
 	newJobs  []*followerJob // of the last response
+	// storingStart is set if a partition of the last response is storing a log start offset. The leader
+	// includes that partition in every response until a request has reported the offset.
+	storingStart bool
 }
 
 func newFetcher(m *Manager, source int32) *fetcher {
@@ -158,6 +161,9 @@ func (f *fetcher) round() error {
 		return err
 	}
 	wait := f.session.untilRetry(time.Now(), f.waitMax())
+	if f.storingStart {
+		wait = min(wait, diskPollInterval)
+	}
 	f.session.syncDue()
 	cfg := &f.manager.cfg
 	req := f.session.request(time.Now())
@@ -212,7 +218,8 @@ func (f *fetcher) poll(req *kmsg.FetchRequest, now time.Time) (*kmsg.FetchRespon
 // backoff. If apply returns an error, the connection is closed.
 func (f *fetcher) apply(resp *kmsg.FetchResponse) error {
 	var outOfRange []*sessionPartition
-	f.idleness.lastEmpty = len(resp.Topics) == 0
+	hasRecords := false
+	f.idleness.lastEmpty, f.storingStart = len(resp.Topics) == 0, false
 	for t := range resp.Topics {
 		topic := &resp.Topics[t]
 		for i := range topic.Partitions {
@@ -226,8 +233,12 @@ func (f *fetcher) apply(resp *kmsg.FetchResponse) error {
 				outOfRange = append(outOfRange, fe)
 				continue
 			}
+			hasRecords = hasRecords || len(part.RecordBatches) > 0
 			f.replicate(fe, part)
 		}
+	}
+	if f.storingStart && !hasRecords {
+		f.sleep(emptyRoundPause)
 	}
 	if len(outOfRange) > 0 {
 		return f.handleOutOfRange(outOfRange)

@@ -147,10 +147,11 @@ func (p *Partition) applyResponse(leader int32, at position, resp *kmsg.FetchRes
 			p.syncer.schedule()
 		}
 	}
+	startBefore := p.acceptedStart()
 	if err := p.followOffsets(resp.HighWatermark, resp.LogStartOffset); err != nil {
 		return err
 	}
-	p.require(p.verifyReplicated(at, resp, len(batches) > 0))
+	p.require(p.verifyReplicated(at, resp, startBefore, len(batches) > 0))
 	if p.staleMarks && p.highWatermark >= resp.HighWatermark { // the next fetch may add it to the ISR
 		if err := p.outdateOthers(); err != nil {
 			p.fail(err)
@@ -212,20 +213,6 @@ func (p *Partition) followOffsets(highWatermark, logStartOffset int64) error {
 		p.readers.wake()
 	}
 	return p.followStart(logStartOffset)
-}
-
-// followStart adopts the leader's log start offset if all records before it are committed here.
-// p.mu is held.
-func (p *Partition) followStart(logStartOffset int64) error {
-	logStartOffset = p.tiering.followedStart(logStartOffset)
-	if logStartOffset > p.log.StartOffset() && logStartOffset <= p.highWatermark {
-		if err := p.log.AdvanceStart(logStartOffset); err != nil {
-			return p.storageError(err)
-		}
-		p.readers.unparkAll()
-		p.tiering.scheduleTrim()
-	}
-	return nil
 }
 
 // epochHistory is the part of a log that truncationPoint needs.

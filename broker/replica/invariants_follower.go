@@ -73,20 +73,20 @@ func (p *Partition) verifyReset(at int64) error {
 	return nil
 }
 
-// verifyReplicated is the postcondition of applying a response to a fetch at position at. appended
-// reports whether it had records.
-func (p *Partition) verifyReplicated(at position, resp *kmsg.FetchResponseTopicPartition, appended bool) error {
-	before := &p.audit.last
-	start, end, lastEpoch := p.log.Bounds()
+// verifyReplicated is the postcondition of applying a response to a fetch at position at.
+// startBefore is the previous result of acceptedStart, and appended reports whether it had records.
+func (p *Partition) verifyReplicated(at position, resp *kmsg.FetchResponseTopicPartition, startBefore int64, appended bool) error {
+	before, start := &p.audit.last, p.acceptedStart()
+	_, end, lastEpoch := p.log.Bounds()
 	if p.lead != nil || p.leaderEpoch != at.leaderEpoch || before.end != at.offset || appended != (end > at.offset) || appended && lastEpoch > at.leaderEpoch {
 		return invariant.Violated("replica/response-matches-position", "%s: applied a response for %+v to a log that ended at %d, in leader epoch %d; it now ends at %d in epoch %d",
 			p, at, before.end, p.leaderEpoch, end, lastEpoch)
 	}
-	wantMark, wantStart := max(before.highWatermark, min(resp.HighWatermark, end)), before.start
+	wantMark, wantStart := max(before.highWatermark, min(resp.HighWatermark, end)), startBefore
 	if resp.LogStartOffset <= wantMark {
 		wantStart = max(wantStart, resp.LogStartOffset)
 	}
-	if p.isTiered() && max(before.start, min(wantStart, p.tier.Start)) <= start {
+	if p.isTiered() && max(startBefore, min(wantStart, p.tier.Start)) <= start {
 		wantStart = min(wantStart, start) // it keeps the tiered records that are not confirmed yet
 	}
 	if p.highWatermark != wantMark || start != wantStart || p.caughtUp != (end >= resp.HighWatermark) {

@@ -117,7 +117,8 @@ func (p *Partition) verifyFollowerFetch(req *FetchRequest, throttled bool, logEn
 		return nil
 	}
 	model.fetched(f.id, req.Offset, logEnd, f.fetchedAt)
-	if img := p.stableImage(); l.isr.pending == nil && img != nil && model.mayJoin(f.id, p.highWatermark) && isEligible(img, f.id, req.ReplicaEpoch) && !p.shuns(f.id) {
+	if img := p.stableImage(); l.isr.pending == nil && img != nil && model.mayJoin(f.id, p.highWatermark) && isEligible(img, f.id, req.ReplicaEpoch) &&
+		!p.shuns(f.id) && p.hasStoredStart(f) {
 		return invariant.Violated("replica/isr-matches-model", "%s: follower %d may join ISR %v at offset %d, but that was not proposed", p, f.id, l.isr.committed, req.Offset)
 	}
 	return nil

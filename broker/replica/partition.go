@@ -35,6 +35,8 @@ type Partition struct {
 	demoted []int32
 	// followerJobs counts the fetch responses that are being applied in the background (diskwait.go).
 	followerJobs atomic.Int32
+	// followerStart is the log start offset that is being stored in the background.
+	followerStart followerStart
 	// prefetches holds the last prefetch for each follower.
 	prefetches map[int32]prefetch
 }

@@ -55,8 +55,6 @@ type sessionPartition struct {
 	warnAt time.Time
 	// job is set until the result of a background job has been handled (diskwait.go).
 	job *followerJob
-	// leaderStart is the leader's log start offset in the response of the last job.
-	leaderStart int64
 }
 
 func newSession(source int32) session {

@@ -83,9 +83,9 @@ func (tr *tiering) localCopy() *tier.LocalCopy {
 	}}
 }
 
-// followedStart returns the local start that a follower may adopt, given the leader's in a response.
-// tr.mu is held.
-func (tr *tiering) followedStart(leaderStart int64) int64 {
+// followedStart returns the local start that a follower may adopt, given the leader's in a response
+// and the one that it has accepted so far. tr.mu is held.
+func (tr *tiering) followedStart(leaderStart, accepted int64) int64 {
 	c := &tr.confirmation
 	if !tr.isTiered() {
 		c.leaderStart, c.answeredAt = leaderStart, [2]time.Time{}
@@ -93,7 +93,7 @@ func (tr *tiering) followedStart(leaderStart int64) int64 {
 	}
 	// The last response may have been delayed, but the leader sent it after the one before had arrived.
 	now := time.Now()
-	watched := now.Sub(c.answeredAt[1]) < watchedTimeMax && tr.log.StartOffset() >= c.leaderStart
+	watched := now.Sub(c.answeredAt[1]) < watchedTimeMax && accepted >= c.leaderStart
 	c.leaderStart, c.answeredAt = leaderStart, [2]time.Time{now, c.answeredAt[0]}
 	if watched || leaderStart > tr.highWatermark {
 		return leaderStart
