@@ -50,7 +50,7 @@ type Buggify struct {
 }
 
 // BuggifyPoints lists the broker's buggify points, in the broker's order.
-var BuggifyPoints = []string{"roll-early", "refuse-append", "forsake-append", "sip-fetched", "fetch-little", "skip-heartbeat", "late-metadata", "late-sync", "slow-compaction", "late-markers", "skip-snapshot", "lose-tier-commit", "small-pages", "late-request", "late-response", "fail-verification", "late-fence", "slow-seek", "evict-early"}
+var BuggifyPoints = []string{"roll-early", "refuse-append", "forsake-append", "sip-fetched", "fetch-little", "skip-heartbeat", "late-metadata", "late-sync", "slow-compaction", "late-markers", "skip-snapshot", "lose-tier-commit", "small-pages", "late-request", "late-response", "fail-verification", "late-fence", "slow-seek", "evict-early", "linger"}
 
 // corpusBuggifyPoints are the BuggifyPoints that only stored plans and their variations enable. They
 // would slow other plans down, or have no effect there.

@@ -11,6 +11,8 @@
 // grows with the size. growth_test.go explains how to add one. `make counts` also compares the
 // number of executed code blocks, which catches scans that allocate nothing.
 //
+// linger_test.go checks that the small batches of a busy producer share their writes and reads.
+//
 // requests_test.go checks that no request of a tenant costs more than a multiple of its size.
 //
 // # The cost of a request

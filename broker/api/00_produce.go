@@ -24,8 +24,8 @@ import (
 // or after timeout_ms with REQUEST_TIMED_OUT, in which case the records may still be committed later.
 //
 // Further produce requests that have already arrived on the connection are handled in the same
-// call, so that small batches for one partition share a write. Requests from a mirror
-// take a separate path: see routeProduce.
+// call, so that small batches for one partition share a write. For a busy producer, the server waits
+// for them (server.Call.Following). Requests from a mirror take a separate path: see routeProduce.
 //
 //	v8   per-record errors, such as a missing key in a compacted topic (KIP-467)
 //	v10  NOT_LEADER_OR_FOLLOWER includes the current leader and its address (KIP-951)

@@ -2,14 +2,9 @@ package api
 
 import "odradek/broker/replica"
 
-const (
-	// coalescedPartsMax limits how many produce requests are handled together. No further request
-	// is taken from the connection once this many producedParts have been collected.
-	coalescedPartsMax = 64
-	// matchedPartsMax is the largest number of producedParts that appendAll groups by partition.
-	// The limit exists because the grouping takes quadratic time.
-	matchedPartsMax = 4 * coalescedPartsMax
-)
+// coalescedPartsMax limits how many produce requests are handled together. No further request is taken
+// from the connection once this many producedParts have been collected.
+const coalescedPartsMax = 1024
 
 // producedPart holds one request's records for one partition. The records have passed the checks
 // that do not need the log.
@@ -18,6 +13,7 @@ type producedPart struct {
 	at        int // position in the request
 	partition Partition
 	records   []byte
+	next      *producedPart // the next part of the same partition, if they are appended together
 }
 
 func (part *producedPart) done(result replica.AppendResult) { part.request.done(part.at, result) }
@@ -30,17 +26,17 @@ func (part *producedPart) appendRequest() replica.AppendRequest {
 // several is set if the parts come from more than one request. Parts with the same partition and
 // acks setting are then appended with one write, and none of them may be transactional.
 func appendAll(parts []producedPart, several bool) {
-	several = several && len(parts) <= matchedPartsMax
+	if several {
+		linkParts(parts)
+	}
 	// Partitions do not keep the slice, so all appends share it.
 	requests := make([]replica.AppendRequest, 0, 1)
-	var few [8]*producedPart
 	for i := range parts {
 		first := &parts[i]
 		partition := first.partition
 		if partition == nil { // appended together with an earlier part
 			continue
 		}
-		same := append(few[:0], first)
 		requests = append(requests[:0], first.appendRequest())
 		if verifications := first.request.verifications; verifications != nil {
 			if err := verifications[first.at].err; err != nil {
@@ -49,15 +45,24 @@ func appendAll(parts []producedPart, several bool) {
 			}
 			requests[0].Guard = verifications[first.at].guard
 		}
-		for j := i + 1; several && j < len(parts); j++ {
-			if next := &parts[j]; next.partition == partition && next.request.req.Acks == first.request.req.Acks {
-				same, requests = append(same, next), append(requests, next.appendRequest())
-				next.partition = nil
-			}
+		for part := first.next; part != nil; part = part.next {
+			requests, part.partition = append(requests, part.appendRequest()), nil
 		}
 		partition.Append(requests)
-		for j, part := range same {
+		for j, part := 0, first; part != nil; j, part = j+1, part.next {
 			part.request.pending = append(part.request.pending, requests[j].Pending)
 		}
+	}
+}
+
+// linkParts links each part to the next one of its partition, unless that has another acks setting.
+func linkParts(parts []producedPart) {
+	latest := map[Partition]*producedPart{}
+	for i := range parts {
+		part := &parts[i]
+		if previous := latest[part.partition]; previous != nil && previous.request.req.Acks == part.request.req.Acks {
+			previous.next = part
+		}
+		latest[part.partition] = part
 	}
 }

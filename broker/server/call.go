@@ -125,7 +125,8 @@ func (c *Call) Mute(d time.Duration) {
 
 // Following takes the connection's next request, so that the handler can process it together with
 // this one. It returns nil unless that request has already arrived and is a non-transactional
-// produce request. The handler must complete the returned call as if it had been passed to Handle.
+// produce request. For a busy producer, it first waits for that request (see linger). The handler
+// must complete the returned call as if it had been passed to Handle.
 // Following may only be called from Handle, before Handle returns.
 func (c *Call) Following() *Call { return c.conn.following() }
 

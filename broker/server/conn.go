@@ -40,6 +40,8 @@ type conn struct {
 	early        bool          // accepted before Server.Start
 	inReserve    *time.Timer   // set until the first request, if accepted beyond the limit; owned by the reader
 	queued       time.Duration // how long the next call waited for capacity in queue; owned by the reader
+	linger       linger        // owned by the reader
+	groupEnd     time.Time     // until when Call.Following waits, or zero; owned by the reader
 
 	flushing []*Call // reusable buffer for the calls whose responses the reader sends
 
@@ -83,6 +85,7 @@ func newConn(s *Server, nc net.Conn, id uint64) *conn {
 		net:           nc,
 		tryWrite:      env.TryWriterOf(s.config.Net, nc),
 		peer:          peer,
+		linger:        linger{since: clock()},
 		dead:          make(chan struct{}),
 		wake:          make(chan struct{}, 1),
 		capacityFreed: make(chan struct{}, 1),

@@ -11,7 +11,8 @@
 // request and its response.
 //
 // A handler can take the produce requests that arrived after its own (Call.Following), so that a
-// producer's batches are written together.
+// producer's batches are written together. The requests of a busy producer with small batches for many
+// partitions wait up to 75 ms for that: see linger.go.
 //
 // A handler that returns immediately and responds later (Produce) is pipelined: the reader
 // continues with the next request, and the queue keeps the responses in order. The reader pauses

@@ -170,11 +170,14 @@ func (c *conn) enqueue(header wire.Header, request kmsg.Request, frame wire.Fram
 	c.lastPeer = c.peer
 	c.progress++
 	c.frames++
+	pipelined := c.queue.tail != nil && !c.queue.tail.completed
 	c.queue.push(call)
-	if c.handling == nil {
+	first := c.handling == nil
+	if first {
 		c.handling = call
 	}
 	c.mu.Unlock()
+	c.noteForLinger(call, first, pipelined)
 	return call
 }
 
@@ -182,8 +185,11 @@ func (c *conn) enqueue(header wire.Header, request kmsg.Request, frame wire.Fram
 // request in flight.
 func (c *conn) following() *Call {
 	config := &c.server.config
-	next := c.reader.Peek()
-	if next == nil || config.OneByOne || config.Budget.Scarce() || !c.isAuthenticated(next) {
+	if config.OneByOne || config.Budget.Scarce() {
+		return nil
+	}
+	next := c.awaitFollowing()
+	if next == nil || !c.isAuthenticated(next) {
 		return nil
 	}
 	c.mu.Lock()

@@ -131,6 +131,28 @@ func (r *FrameReader) Peek() []byte {
 	return r.block.data[r.start+sizeBytes:][:size:size]
 }
 
+// Await is like Peek, but reads until the next frame is complete. It never waits for memory, so the
+// caller may hold earlier frames. It returns nil if a read fails, or if the frame is invalid or needs a
+// buffer of its own. Next then continues with that frame.
+func (r *FrameReader) Await() []byte {
+	defer r.setProgress(0, 0)
+	for r.large == nil {
+		if next := r.Peek(); next != nil {
+			return next
+		}
+		if r.end-r.start >= sizeBytes {
+			size := int(int32(binary.BigEndian.Uint32(r.block.data[r.start:])))
+			if size < 0 || size > r.max || r.start+sizeBytes+size > len(r.block.data) && !r.growBlock(sizeBytes+size) {
+				break
+			}
+		}
+		if r.fill() != nil {
+			break
+		}
+	}
+	return nil
+}
+
 // Close returns the buffers to their pool. Frames that were returned stay valid.
 func (r *FrameReader) Close() {
 	if r.block != nil {

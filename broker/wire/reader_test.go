@@ -293,6 +293,29 @@ func TestPeekMatchesNext(t *testing.T) {
 	}
 }
 
+func TestAwaitReadsSmallFramesAndLeavesLargeOnesToNext(t *testing.T) {
+	frames := [][]byte{[]byte("a"), bytes.Repeat([]byte("b"), 30_000), {}, bytes.Repeat([]byte("c"), 300_000), []byte("d")}
+	var stream []byte
+	for _, each := range frames {
+		stream = appendFrame(stream, each)
+	}
+	for _, cut := range []int{1, 5, 7, 3000, 30_015, len(stream) - 1} {
+		source := &script{chunks: [][]byte{bytes.Clone(stream[:cut]), bytes.Clone(stream[cut:])}, end: io.EOF}
+		reader := NewFrameReader(source, new(Pool), FrameBytesMax)
+		for _, want := range frames {
+			if seen := reader.Await(); (seen == nil) != (len(want) > blockBytesMax) || seen != nil && !bytes.Equal(seen, want) {
+				t.Errorf("stream split at byte %d: Await returned %d bytes of a %d-byte frame", cut, len(seen), len(want))
+			}
+			if frame, err := reader.Next(); err != nil || !bytes.Equal(frame.Bytes, want) {
+				t.Fatalf("stream split at byte %d: got a frame of %d bytes (error %v), want the %d sent bytes", cut, len(frame.Bytes), err, len(want))
+			}
+		}
+		if seen := reader.Await(); seen != nil {
+			t.Errorf("Await returned %d bytes at the end of the stream, want nil", len(seen))
+		}
+	}
+}
+
 func TestIsPlainProduce(t *testing.T) {
 	formatters := []*kmsg.RequestFormatter{kmsg.NewRequestFormatter(), kmsg.NewRequestFormatter(kmsg.FormatterClientID("")), kmsg.NewRequestFormatter(kmsg.FormatterClientID("someone"))}
 	id := "t"

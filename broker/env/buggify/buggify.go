@@ -53,12 +53,14 @@ const (
 	SlowSeek Point = "slow-seek"
 	// EvictEarly: a full cache of fetch sessions evicts one, as if all had been idle for minutes.
 	EvictEarly Point = "evict-early"
+	// Linger: a produce request waits for those that follow it, as if its connection were busy.
+	Linger Point = "linger"
 )
 
 // Points returns all points.
 func Points() []Point {
 	return []Point{
 		RollEarly, RefuseAppend, ForsakeAppend, SipFetched, FetchLittle, SkipHeartbeat, LateMetadata, LateSync, SlowCompaction, LateMarkers,
-		SkipSnapshot, LoseTierCommit, SmallPages, LateRequest, LateResponse, FailVerification, LateFence, SlowSeek, EvictEarly,
+		SkipSnapshot, LoseTierCommit, SmallPages, LateRequest, LateResponse, FailVerification, LateFence, SlowSeek, EvictEarly, Linger,
 	}
 }
