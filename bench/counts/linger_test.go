@@ -49,15 +49,18 @@ func TestBusyKeyedProducerSharesWritesAndFetches(t *testing.T) {
 				}
 			}
 		}
+		produce(10)
+		w.count.readDelay.Store(int64(5 * time.Millisecond)) // the nodes are busy from here on
+		defer w.count.readDelay.Store(0)
 		produce(1500)
 		writes, reads := w.count.diskWrites.Load(), w.count.diskReads.Load()
 		produce(steps)
 		perBatch := func(n int64) float64 { return float64(n) / (steps * requestsPerStep) }
-		if got := perBatch(w.count.diskWrites.Load() - writes); got > 0.3 {
-			t.Errorf("%.2f disk writes per batch, want at most 0.3", got)
+		if got := perBatch(w.count.diskWrites.Load() - writes); got > 0.4 {
+			t.Errorf("%.2f disk writes per batch, want at most 0.4", got)
 		}
-		if got := perBatch(w.count.diskReads.Load() - reads); got > 0.2 {
-			t.Errorf("%.2f disk reads per batch, want at most 0.2", got)
+		if got := perBatch(w.count.diskReads.Load() - reads); got > 0.3 {
+			t.Errorf("%.2f disk reads per batch, want at most 0.3", got)
 		}
 	})
 }

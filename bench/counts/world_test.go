@@ -4,13 +4,18 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
 )
 
 // count is what the brokers have asked of their world.
-type count struct{ reads, writes, bytesIn, bytesOut, diskReads, diskWrites, diskBytes, syncs, diskCalls, diskBytesRead atomic.Int64 }
+type count struct {
+	reads, writes, bytesIn, bytesOut, diskReads, diskWrites, diskBytes, syncs, diskCalls, diskBytesRead atomic.Int64
+	// readDelay is the duration of each read from a connection.
+	readDelay atomic.Int64
+}
 
 // counts are the figures, in the order of the columns.
 func (c *count) figures() []int64 {
@@ -94,6 +99,7 @@ type countedConn struct {
 
 func (c *countedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	time.Sleep(time.Duration(c.count.readDelay.Load()))
 	c.count.reads.Add(1)
 	c.count.bytesIn.Add(int64(n))
 	return n, err

@@ -29,7 +29,7 @@ func (p *Partition) followStart(offset int64) error {
 	s.startPlan, s.leaderEpoch = p.planStart(offset), p.leaderEpoch
 	if !s.storing {
 		s.storing = true
-		p.manager.followerStarts.add(p.storeStart)
+		p.manager.starts.add(p.storeStart)
 	}
 	return s.err
 }

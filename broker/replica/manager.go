@@ -150,18 +150,17 @@ type Manager struct {
 	trims      *jobs // local retention of tiered partitions
 	prefetches *jobs
 	creations  *jobs // see created.go
+	starts     *jobs // see followerstart.go
 	throttles  throttles
-
-	followerStarts *jobs // see followerstart.go
-	lag            *lagChecker
-	alter          *alterSender
-	losses         *lossSender
-	fetchers       *fetchers
-	cleaner        cleanerManager
-	leaderless     *leaderless
-	led            ledIndex
-	deleted        deletedTopics
-	kept           keptLogs
+	lag        *lagChecker
+	alter      *alterSender
+	losses     *lossSender
+	fetchers   *fetchers
+	cleaner    cleanerManager
+	leaderless *leaderless
+	led        ledIndex
+	deleted    deletedTopics
+	kept       keptLogs
 	// unscannedImages counts the images since verifyImage last compared one. Only Apply uses it.
 	unscannedImages int
 
@@ -272,7 +271,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 	m.cleaner.logs = make(map[*compactor]struct{})
 	m.cleaner.throttle.bytesPerSecond = m.cfg.Compaction.BytesPerSecondMax
 	m.trims = &jobs{limit: 1, spawn: m.spawn}
-	m.followerStarts = &jobs{limit: closersMax, spawn: m.spawn}
+	m.starts = &jobs{limit: closersMax, spawn: m.spawn}
 	m.creations = &jobs{limit: 1, spawn: m.spawn}
 	m.prefetches = &jobs{limit: prefetchesMax, spawn: m.spawn}
 	m.scrub.set(*m.cfg.Scrub)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"odradek/broker/base/unread"
 	"odradek/broker/env"
 	"odradek/broker/sasl"
@@ -61,12 +63,13 @@ type conn struct {
 	// handling is the first call of the running handler. Its response is sent when the handler
 	// returns.
 	handling  *Call
-	lastPeer  *Peer    // of the latest call; nil before the first
-	writing   bool     // a network write is in progress, or unsent is not empty
-	unsent    []byte   // remainder of the reader's non-blocking write, which the writer sends first
-	progress  uint64   // incremented for each frame read and each piece written
-	frames    uint64   // incremented for each frame read
-	lastCheck snapshot // state at the reaper's last check
+	lastPeer  *Peer     // of the latest call; nil before the first
+	writing   bool      // a network write is in progress, or unsent is not empty
+	unsent    []byte    // remainder of the reader's non-blocking write, which the writer sends first
+	progress  uint64    // incremented for each frame read and each piece written
+	frames    uint64    // incremented for each frame read
+	produced  latencies // of the produce requests that were completed since the last frame was read
+	lastCheck snapshot  // state at the reaper's last check
 	closed    bool
 	// disconnecting is set once a call has requested the close. Later calls could get no response, so
 	// they are not handled: the client's retry would repeat their effect.
@@ -204,6 +207,9 @@ func (c *conn) complete(call *Call, response wire.Response, closeErr error) {
 		panic("server: call completed twice")
 	}
 	call.completed, call.completedAt, call.key = true, now, key
+	if call.Header.Key == kmsg.Produce.Int16() {
+		c.produced.add(latencyOf(now - call.startedAt))
+	}
 	if !call.returned || call.returnedAt > now {
 		call.returnedAt = now
 	}

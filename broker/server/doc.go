@@ -12,7 +12,7 @@
 //
 // A handler can take the produce requests that arrived after its own (Call.Following), so that a
 // producer's batches are written together. The requests of a busy producer with small batches for many
-// partitions wait up to 75 ms for that: see linger.go.
+// partitions wait up to 64 ms for that if the nodes are busy: see linger.go.
 //
 // A handler that returns immediately and responds later (Produce) is pipelined: the reader
 // continues with the next request, and the queue keeps the responses in order. The reader pauses

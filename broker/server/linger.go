@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,11 +20,12 @@ const (
 	lingerPartitionsMin = 16
 	lingerBatchBytesMax = 12 << 10
 
-	// The interval between two groups is one lingerStep for each lingerStepBatches batches of the last
-	// group, or about a millisecond per batch. It is at least one step, and at most lingerMax.
-	lingerStep        = 25 * time.Millisecond
-	lingerStepBatches = 27
-	lingerMax         = 3 * lingerStep
+	// The interval between two groups is at most lingerFactor times the queueing that a request met without
+	// lingering, so a cluster with spare CPU keeps its latency. It is lingerMin, doubled up to lingerMax. A
+	// shorter one would save no CPU.
+	lingerFactor = 8
+	lingerMin    = 8 * time.Millisecond
+	lingerMax    = 8 * lingerMin
 
 	// A connection stops lingering if its rate differs from the measured one by more than rateTolerance,
 	// until the excess adds up to the bytes of rateSlack. The slack absorbs the pauses of a client.
@@ -70,12 +73,34 @@ type linger struct {
 	// lingerPartitionsMin of their partitions.
 	pipelined  int
 	partitions map[lingerPartition]struct{}
+	latencies  latencies
 
 	// The remaining fields are valid while the connection lingers.
 
-	until, groupStart time.Duration
+	interval, until, groupStart time.Duration
 	// shortfall and surplus are the bytes by which the traffic has left the tolerance.
 	shortfall, surplus float64
+}
+
+// latencies summarizes how long produce requests took.
+type latencies struct {
+	count, logs float64 // logs is the sum of their logarithms
+	shortest    time.Duration
+}
+
+func latencyOf(d time.Duration) latencies { return latencies{1, math.Log(float64(max(d, 1))), d} }
+
+func (l *latencies) add(other latencies) {
+	if l.count == 0 || other.count > 0 && other.shortest < l.shortest {
+		l.shortest = other.shortest
+	}
+	l.count, l.logs = l.count+other.count, l.logs+other.logs
+}
+
+// queueing returns how long a typical request waited for busy nodes. Without load, it takes at most two
+// rounds of replication: the one in progress, and its own. The geometric mean discounts a rare stall.
+func (l *latencies) queueing() time.Duration {
+	return time.Duration(math.Exp(l.logs/max(l.count, 1))) - 2*l.shortest
 }
 
 type lingerPartition struct {
@@ -114,12 +139,10 @@ func (l *linger) countPipelined(topic *kmsg.ProduceRequestTopic) {
 
 // startGroup changes the phase if that is due, and returns the time until the new group ends.
 func (l *linger) startGroup(now time.Duration) time.Duration {
-	steps := 1
 	switch {
 	case l.rate == 0:
 		l.measure(now)
 	case l.rateHolds(now) && now < l.until:
-		steps = max(l.batches/lingerStepBatches, 1)
 		l.groupStart, l.bytes, l.batches = now, 0, 0
 	case now-l.since < lingerTrial && now < l.until:
 		*l = linger{since: now, measurement: min(2*max(l.measurement, measurementMin), measurementMax)}
@@ -129,7 +152,7 @@ func (l *linger) startGroup(now time.Duration) time.Duration {
 	if l.rate == 0 && !buggify.Fires(buggify.Linger) {
 		return 0
 	}
-	return untilMultiple(min(time.Duration(steps)*lingerStep, lingerMax))
+	return untilMultiple(cmp.Or(l.interval, lingerMax))
 }
 
 // measure ends a measurement that is long enough. It starts lingering, or the next measurement.
@@ -139,7 +162,12 @@ func (l *linger) measure(now time.Duration) {
 	}
 	next, seconds := linger{since: now, measurement: l.measurement}, (now - l.since).Seconds()
 	isBusy := float64(l.batches) >= lingerBatchesMin*seconds && float64(l.pipelined) >= lingerPipelinedMin*seconds
-	if isBusy && len(l.partitions) == lingerPartitionsMin && l.bytes/l.batches < lingerBatchBytesMax {
+	interval := lingerMax
+	for interval >= lingerMin && interval > lingerFactor*l.latencies.queueing() {
+		interval /= 2
+	}
+	if isBusy && interval >= lingerMin && len(l.partitions) == lingerPartitionsMin && l.bytes/l.batches < lingerBatchBytesMax {
+		next.interval = interval
 		next.rate = float64(l.bytes) / seconds
 		next.shortfall = next.rate * rateSlack.Seconds() / 2 // so that a trial fails early
 		next.groupStart, next.until = now, now+untilMultiple(lingerPeriod)
@@ -163,13 +191,15 @@ func untilMultiple(interval time.Duration) time.Duration {
 }
 
 // noteForLinger passes a call that was just queued to c.linger. first reports that the handler is going to
-// be called for it. Only requests that wait for replication linger, and none of a transaction.
-func (c *conn) noteForLinger(call *Call, first, pipelined bool) {
+// be called for it, and completed has the produce requests that ended since the last one. Only requests
+// that wait for replication linger, and none of a transaction.
+func (c *conn) noteForLinger(call *Call, first, pipelined bool, completed latencies) {
 	req, ok := call.Request.(*kmsg.ProduceRequest)
 	if !ok || req.Acks != -1 || req.TransactionID != nil {
 		c.groupEnd = time.Time{}
 		return
 	}
+	c.linger.latencies.add(completed)
 	wait := c.linger.add(req, len(call.frame.Bytes), call.startedAt, first, pipelined)
 	if wait > 0 {
 		c.groupEnd = time.Now().Add(wait)

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// replicationTime is how long lingerProducer's server takes to complete a request.
-const replicationTime = 2 * time.Millisecond
+// replicationTime is how long lingerProducer's server takes to complete a request, by default.
+const replicationTime = 5 * time.Millisecond
 
 // lingerProducer models a Kafka producer. Each millisecond, it sends all buffered records in one request
 // if fewer than inFlight requests are outstanding.
@@ -21,6 +21,8 @@ type lingerProducer struct {
 	perMs, threads int
 	acks           int16
 	transactional  bool
+	// replication is how long the server takes for a request. Some take only quickest.
+	replication, quickest time.Duration
 
 	server             *Server
 	client             *client
@@ -42,18 +44,23 @@ type lingerResult struct {
 }
 
 func keyedProducer() *lingerProducer {
-	return &lingerProducer{partitions: 32, inFlight: 5, recordBytes: 100, perMs: 2, acks: -1}
+	return &lingerProducer{partitions: 32, inFlight: 5, recordBytes: 100, perMs: 2, acks: -1, replication: replicationTime, quickest: 750 * time.Microsecond}
 }
 
 func (p *lingerProducer) start(t *testing.T) {
 	p.responses, p.groups = make(chan struct{}, p.inFlight), make(chan struct{}, 1<<20)
+	handled := 0
 	server, network := start(t, Config{Handler: handlerFunc(func(_ context.Context, call *Call) {
 		var calls []*Call
 		for ; call != nil; call = call.Following() {
 			calls = append(calls, call)
 		}
 		p.groups <- struct{}{}
-		time.AfterFunc(replicationTime, func() {
+		took := p.replication
+		if handled++; handled%100 == 0 && len(calls) == 1 {
+			took = p.quickest
+		}
+		time.AfterFunc(took, func() {
 			for _, each := range calls {
 				each.Reply(empty(each))
 			}
@@ -109,19 +116,16 @@ func (p *lingerProducer) send() {
 }
 
 func TestBusyProducerLingers(t *testing.T) {
-	for _, test := range []struct {
-		perMs    int
-		interval time.Duration
-	}{{2, lingerStep}, {8, 2 * lingerStep}, {40, lingerMax}} {
+	for replication, interval := range map[time.Duration]time.Duration{3 * time.Millisecond: lingerMin, 5 * time.Millisecond: 2 * lingerMin, 40 * time.Millisecond: lingerMax} {
 		synctest.Test(t, func(t *testing.T) {
 			p := keyedProducer()
-			p.perMs = test.perMs
+			p.perMs, p.replication = 32, replication
 			p.start(t)
 			p.run(1500 * time.Millisecond)
-			got := p.run(1500 * time.Millisecond)
-			want := lingerResult{records: 1500 * test.perMs, groups: int(1500 * time.Millisecond / test.interval), latencyMax: test.interval}
+			got := p.run(1280 * time.Millisecond)
+			want := lingerResult{records: 1280 * p.perMs, groups: int(1280 * time.Millisecond / interval), latencyMax: interval}
 			if got != want {
-				t.Errorf("%d records per millisecond: got %+v, want %+v", test.perMs, got, want)
+				t.Errorf("replication in %v: got %+v, want %+v", replication, got, want)
 			}
 		})
 	}
@@ -133,6 +137,8 @@ func TestOtherProducersNeverLinger(t *testing.T) {
 		"low rate":                       func(p *lingerProducer) { p.perMs, p.threads = 0, 1 },
 		"few partitions":                 func(p *lingerProducer) { p.partitions = lingerPartitionsMin - 1 },
 		"full batches":                   func(p *lingerProducer) { p.recordBytes = 16 << 10 },
+		"quick cluster":                  func(p *lingerProducer) { p.replication, p.quickest = 2*time.Millisecond, 600*time.Microsecond },
+		"distant followers":              func(p *lingerProducer) { p.quickest = replicationTime / 2 },
 		"acks=1":                         func(p *lingerProducer) { p.acks = 1 },
 		"transactions":                   func(p *lingerProducer) { p.transactional = true },
 	} {
@@ -140,8 +146,8 @@ func TestOtherProducersNeverLinger(t *testing.T) {
 			p := keyedProducer()
 			change(p)
 			p.start(t)
-			if got := p.run(1200 * time.Millisecond); got.latencyMax != replicationTime {
-				t.Errorf("%s: the longest request took %v, want %v", name, got.latencyMax, replicationTime)
+			if got := p.run(1200 * time.Millisecond); got.latencyMax != p.replication {
+				t.Errorf("%s: the longest request took %v, want %v", name, got.latencyMax, p.replication)
 			}
 		})
 	}

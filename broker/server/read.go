@@ -170,14 +170,15 @@ func (c *conn) enqueue(header wire.Header, request kmsg.Request, frame wire.Fram
 	c.lastPeer = c.peer
 	c.progress++
 	c.frames++
-	pipelined := c.queue.tail != nil && !c.queue.tail.completed
+	pipelined, completed := c.queue.tail != nil && !c.queue.tail.completed, c.produced
+	c.produced = latencies{}
 	c.queue.push(call)
 	first := c.handling == nil
 	if first {
 		c.handling = call
 	}
 	c.mu.Unlock()
-	c.noteForLinger(call, first, pipelined)
+	c.noteForLinger(call, first, pipelined, completed)
 	return call
 }
 

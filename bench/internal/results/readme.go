@@ -22,7 +22,6 @@ var headlines = []struct{ text, report, row, figure string }{
 	{"[Longest gap in a partition's writes] after the active controller's machine vanishes", "lasting-faults", "vanished-controller", "gap in writes"},
 	{"[Restart after `kill -9`] with 2 GB in 1,000 partitions, on a volume whose reads, but not writes, are limited to 125 MB/s", "bench-volume", "2GB-1000", "start after kill -9"},
 	{"[Restart after `kill -9`] with 20 GB in 1,000 partitions, on the same volume", "bench-volume", "20GB-1000", "start after kill -9"},
-	{"[Reading uncached records] with 600 MB in 200 partitions, from one node whose disk is not limited", "bench-peer", "cold-read_rf1", "consume"},
 }
 
 // headlineTable returns the README's table and chart. It shows Kafka's figure only if the same run
