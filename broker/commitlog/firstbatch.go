@@ -153,3 +153,12 @@ func (l *Log) noteRewritten(base int64, crc uint32) error {
 func (l *Log) removeNotesIf(unneeded func(firstBatchNote) bool) {
 	l.firstBatches = slices.DeleteFunc(l.firstBatches, func(n firstBatchNote) bool { return unneeded(n) && l.remove(n.name()) == nil })
 }
+
+// IsNewLogOf reports whether names, the entries of a log's directory, are those of a log that has never
+// had a recovery point, and whose segments only this Options.Owner has written.
+func IsNewLogOf(owner string, names []string) bool {
+	return len(firstBatchNotesAmong(owner, names)) > 0 && !slices.ContainsFunc(names, func(name string) bool {
+		n, ok := parseFirstBatchNote(name)
+		return ok && n.owner != owner || name == recoveryFile
+	})
+}

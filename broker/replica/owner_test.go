@@ -65,6 +65,22 @@ func TestLogWithoutItsTopicIDIsRecognizedByItsEpochChecksum(t *testing.T) {
 	}
 }
 
+// A power loss can keep the records of a new log, but not the content of its partition.metadata.
+func TestNewLogWithoutItsTopicIDIsRecognizedByItsSegments(t *testing.T) {
+	testCluster(t, 2, func(c *cluster) {
+		c.create(topicID, 1, 2)
+		c.produce(1, -1, "a", 5).want(t, nil)
+		n := c.nodes[2]
+		n.crash(false)
+		n.setOwner([]byte{})
+		c.intact = false
+		n.start()
+		time.Sleep(time.Minute)
+		c.wantISR(1, 2)
+		n.wantEntries("data/t-0", "data")
+	})
+}
+
 // A flipped bit in partition.metadata is harmless, because the rest of the ID identifies the topic.
 func TestSlightlyDamagedTopicIDIsRecognized(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
