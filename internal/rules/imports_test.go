@@ -35,7 +35,7 @@ var allowed = map[string][]string{
 	"broker/secure/oauth":         {"broker/base/strset", "broker/config", "broker/sasl", "broker/secure", "broker/secure/tlsnet", "broker/base/textfile"},
 	"broker/metrics":              {},
 	"broker/metrics/exporter":     {"broker/metrics"},
-	"broker/server":               {"broker/base/strset", "broker/internal/budget", "broker/env", "broker/loggers", "broker/metrics", "broker/sasl", "broker/wire", "broker/base/logins", "broker/base/pause", "broker/base/unread", "broker/protocol/clientload"},
+	"broker/server":               {"broker/base/strset", "broker/internal/budget", "broker/env", "broker/env/buggify", "broker/loggers", "broker/metrics", "broker/sasl", "broker/wire", "broker/base/logins", "broker/base/pause", "broker/base/unread", "broker/protocol/clientload"},
 	"broker/server/hostile":       {},
 	"broker/wire/genschema":       {},
 	"broker/commitlog":            {"broker/config", "broker/env", "broker/env/buggify", "broker/record", "broker/env/sometimes", "broker/base/clamp"},
