@@ -218,6 +218,11 @@ func (p *Partition) verifyPosition(at position) error {
 	if !p.partialLog() {
 		want.logStartOffset, want.offset, want.lastEpoch = p.log.Bounds()
 	}
+	// storeStart may have finished since the request was built. The leader then knows an earlier start,
+	// and includes the partition in its responses until it has the new one.
+	if s := &p.followerStart; s.leaderEpoch == p.leaderEpoch && at.logStartOffset < want.logStartOffset && want.logStartOffset <= s.offset {
+		want.logStartOffset = at.logStartOffset
+	}
 	if at != want {
 		return invariant.Violated("replica/position-is-current", "%s: the leader has position %+v, but it is %+v", p, at, want)
 	}
