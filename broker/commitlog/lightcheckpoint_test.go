@@ -34,23 +34,11 @@ func lightLog(t *testing.T, afterFull bool) (*Log, *memenv.Disk) {
 	return l, disk
 }
 
-func syncsDuring(disk *memenv.Disk, f func()) (n int) {
-	disk.SetHook(func(op memenv.Op) error {
-		if op.Kind == memenv.OpSync || op.Kind == memenv.OpSyncDir {
-			n++
-		}
-		return nil
-	})
-	defer disk.SetHook(nil)
-	f()
-	return n
-}
-
 func TestMostCheckpointsSyncOnlyTheRecords(t *testing.T) {
 	l, disk := checkpointedLog(t, 10, 600)
 	for i := range 2 * (lightsPerFull + 1) {
 		appendRounds(t, l, 1, 600)
-		syncs := syncsDuring(disk, func() { must(t, lightCheckpointOf(l)) })
+		syncs := countSyncs(disk, func() { must(t, lightCheckpointOf(l)) })
 		// A new leader epoch, in every fifth round, costs a sync of the directory.
 		if light := i%(lightsPerFull+1) < lightsPerFull; light != (syncs <= 2) || light == (l.syncer.recovery.offset == l.EndOffset()) {
 			t.Fatalf("checkpoint %d made %d syncs and left the recovery point at %d of %d", i, syncs, l.syncer.recovery.offset, l.EndOffset())
