@@ -57,11 +57,11 @@ func (l *Log) startCheckpoint(tailMax int64) *checkpoint {
 	l.mu.Lock()
 	s.completeTimeIndex()
 	c := &checkpoint{segment: s, truncations: l.Truncations(), mark: s.mark(), index: *s.index}
-	if l.allowsLight(s, tailMax) {
-		c.light = l.newLight(s, c.mark)
-	}
+	isLight, abortedConfirmed := l.allowsLight(s, tailMax), s.inherited.abortedConfirmed()
 	l.mu.Unlock()
-	if c.light == nil {
+	if isLight {
+		c.light = l.newLight(c, abortedConfirmed)
+	} else {
 		aging.UncheckpointedBytesMax.Reached()
 		c.snapshot = l.producers.snapshotIfDue(s.nextOffset)
 	}

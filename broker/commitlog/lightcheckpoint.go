@@ -98,16 +98,15 @@ func (l *Log) allowsLight(s *segment, tailMax int64) bool {
 		stateBytes <= max(s.tail()/4, smallSnapshotBytes)
 }
 
-// newLight returns the light checkpoint for m, the mark of s, without its EndCRC. The caller holds
-// writer and mu.
-func (l *Log) newLight(s *segment, m indexMark) *lightCheckpoint {
-	x := s.index
+// newLight returns the light checkpoint for c, without its EndCRC. The caller holds writer.
+func (l *Log) newLight(c *checkpoint, abortedConfirmed bool) *lightCheckpoint {
+	s, x := c.segment, &c.index
 	return &lightCheckpoint{
 		lightHeader: lightHeader{
 			Base: s.base, Offset: s.nextOffset, Position: s.size, UnloadedOffsets: x.unloaded.offsets, UnloadedTimes: x.unloaded.times,
-			AbortedConfirmed: s.inherited.abortedConfirmed(),
+			AbortedConfirmed: abortedConfirmed,
 		},
-		owner: []byte(l.syncer.owner), mark: []byte(m.line), offsets: x.encodeOffsets(), times: x.encodeTimes(),
+		owner: []byte(l.syncer.owner), mark: []byte(c.mark.line), offsets: x.encodeOffsets(), times: x.encodeTimes(),
 		aborted: encodeAborted(x.aborted), epochs: l.epochs.encode(), snapshot: l.producers.snapshot(s.nextOffset),
 	}
 }
