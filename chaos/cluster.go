@@ -130,9 +130,8 @@ func (c *Cluster) MinInsyncReplicas(t Topic) int {
 	return least
 }
 
-// Durable reports whether every acknowledged batch has been synced (flush.messages=1), so that it
-// survives a power loss.
-func (c *Cluster) Durable(t Topic) bool {
+// flushesEach reports whether a topic has flush.messages=1.
+func (c *Cluster) flushesEach(t Topic) bool {
 	return c.setting(t, "flush.messages", "log.flush.interval.messages", "") == "1"
 }
 
@@ -300,7 +299,7 @@ func (c *Cluster) session() Duration {
 func (c *Cluster) SessionTimeout() time.Duration { return c.session().D() }
 
 func (c *Cluster) allDurable() bool {
-	return !slices.ContainsFunc(c.Topics, func(t Topic) bool { return !c.Durable(t) })
+	return !slices.ContainsFunc(c.Topics, func(t Topic) bool { return !c.flushesEach(t) })
 }
 
 // duration returns the value of a broker setting that is given in milliseconds. otherwise is the

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"odradek/linearizability/history"
@@ -12,7 +13,8 @@ import (
 // If a schedule destroys every copy of an acknowledged record, the loss is not the broker's fault.
 // A record is acknowledged when all ISR members have it, which is at least min.insync.replicas
 // nodes. By default they have it in the page cache, which survives a crash of the process but not a
-// power loss. With flush.messages=1 they have it on disk, which survives both.
+// power loss. With flush.messages=1 they have it on disk, which survives both. That is also the default
+// of a single replica.
 //
 // A record that was acknowledged with acks=all therefore survives these faults:
 //
@@ -118,12 +120,37 @@ const offsetsTopic = "__consumer_offsets"
 
 func (c *Cluster) offsetsTopic() Topic { return Topic{Name: offsetsTopic} }
 
+// Durable reports whether every acknowledged batch of a topic has been synced, so that it survives a
+// power loss.
+func (p *Plan) Durable(t Topic) bool { return p.Cluster.flushesEach(t) || p.syncsSingleReplica(t) }
+
+// syncsSingleReplica reports whether a topic has one replica and no flush setting throughout the run.
+// Release 0.8.0 does not sync such a topic.
+func (p *Plan) syncsSingleReplica(t Topic) bool {
+	c := &p.Cluster
+	if c.Nodes > 1 && (t.ReplicationFactor != 1 || len(p.Reassignments) > 0 || p.Activity != nil) {
+		return false
+	}
+	return !slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == OldVersion }) && !hasFlushSetting(c.Config) &&
+		!slices.ContainsFunc(c.Own, func(own OwnSettings) bool { return hasFlushSetting(own.Config) }) &&
+		!slices.ContainsFunc(p.versions(t), func(t Topic) bool { return hasFlushSetting(t.Config) })
+}
+
+func hasFlushSetting(settings map[string]string) bool {
+	for key := range settings {
+		if strings.HasPrefix(strings.TrimPrefix(key, "log."), "flush.") {
+			return true
+		}
+	}
+	return false
+}
+
 func (p *Plan) mayLoseAcksAll(t Topic) bool {
 	if p.Cluster.unclean(t) && len(p.Schedule) > 0 {
 		return true
 	}
 	insync := p.Cluster.MinInsyncReplicas(t)
-	if !p.Cluster.Durable(t) && !p.Schedule.powerSurvivable(insync) {
+	if !p.Durable(t) && !p.Schedule.powerSurvivable(insync) {
 		return true
 	}
 	if p.Schedule.destroysData() {

@@ -43,6 +43,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateAge(&p)
 	generateSmallCache(&p)
 	generateUndo(&p)
+	p.useDefaultSync()
 	return p
 }
 

@@ -171,7 +171,7 @@ func addCopiers(r *rand.Rand, p *Plan) {
 		"min.insync.replicas":                      insync,
 		"group.initial.rebalance.delay.ms":         "0",
 	})
-	if p.Cluster.Durable(from) {
+	if p.Cluster.flushesEach(from) {
 		p.Cluster.Config["log.flush.interval.messages"] = "1"
 	}
 	for range between(r, 1, 2) {

@@ -38,6 +38,19 @@ func randomCluster(r *rand.Rand) Cluster {
 	return c
 }
 
+// useDefaultSync removes the flush settings that only repeat the default of a single node.
+func (p *Plan) useDefaultSync() {
+	if p.Cluster.Nodes > 1 || !p.Cluster.allDurable() {
+		return
+	}
+	candidate := p.clone()
+	delete(candidate.Cluster.Config, "log.flush.interval.messages")
+	for _, t := range candidate.Cluster.Topics {
+		delete(t.Config, "flush.messages")
+	}
+	p.adopt(candidate)
+}
+
 // generateTimeouts chooses the timeouts and intervals between brokers.
 func (c *Cluster) generateTimeouts(r *rand.Rand) {
 	session := between(r, 2000, 6000)

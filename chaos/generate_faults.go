@@ -140,7 +140,7 @@ func withinLimits(swarm *rand.Rand, s Schedule, p *Plan) Schedule {
 	keepPower := swarm.Float64() < 0.5 && len(p.Left()) == 0
 	s = keepingCopies(s)
 	for _, t := range p.Cluster.Topics {
-		if p.Cluster.Durable(t) {
+		if p.Cluster.flushesEach(t) {
 			continue
 		}
 		s = slices.DeleteFunc(s, func(f Fault) bool { return f.Kind.has(losesUnsyncedData) && f.Target == Everyone })

@@ -66,7 +66,7 @@ func (c *Cluster) configureInternalTopics() {
 	first := c.Topics[0]
 	c.Config["min.insync.replicas"] = strconv.Itoa(c.MinInsyncReplicas(first))
 	c.Config["log.cleaner.backoff.ms"] = cmp.Or(c.Config["log.cleaner.backoff.ms"], "1000")
-	if c.Durable(first) {
+	if c.flushesEach(first) {
 		c.Config["log.flush.interval.messages"] = "1"
 	}
 }

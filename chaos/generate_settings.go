@@ -59,7 +59,7 @@ var topicConditions = []struct {
 	{"retention.* file.delete.delay.ms", func(c *Cluster, t Topic) bool { return t.hasCleanup() && c.deletes(t) }},
 	{"*.compaction.lag.ms delete.retention.ms min.cleanable.dirty.ratio", (*Cluster).compacts},
 	{"compression.*.level", func(_ *Cluster, t Topic) bool { return t.Config["compression.type"] != "" }},
-	{"flush.*", func(c *Cluster, t Topic) bool { return !c.Durable(t) }},
+	{"flush.*", func(c *Cluster, t Topic) bool { return !c.flushesEach(t) }},
 }
 
 // groupsOf returns the names of the groups with a protocol, which is "share" for share groups.

@@ -162,7 +162,7 @@ func configureWorld(t *testing.T, count *count, nodes int, settings ...string) *
 			{Key: "listeners", Value: fmt.Sprintf("PLAINTEXT://node%d:9092,CONTROLLER://node%d:9093", id, id)},
 			{Key: "controller.quorum.voters", Value: strings.Join(voters, ",")},
 		}
-		for _, setting := range settings {
+		for _, setting := range append([]string{config.NoFlush}, settings...) { // so that only durable rows sync
 			key, value, _ := strings.Cut(setting, "=")
 			properties = append(properties, config.Property{Key: key, Value: value})
 		}

@@ -27,12 +27,13 @@ type topic struct {
 }
 
 // defaults lists the settings in which a test cluster differs from Kafka's defaults. Groups do not
-// wait for further members, and unresponsive nodes are detected sooner.
+// wait for further members, unresponsive nodes are detected sooner, and single replicas are not synced.
 var defaults = []string{
 	"group.initial.rebalance.delay.ms=0",
 	"offsets.topic.num.partitions=1",
 	"broker.session.timeout.ms=2000",
 	"broker.heartbeat.interval.ms=200",
+	config.NoFlush,
 }
 
 // Nodes sets the number of brokers, which are numbered from 1. The default is one.

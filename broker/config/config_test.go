@@ -465,3 +465,15 @@ func TestEmptyAuthorizerKeysAreAccepted(t *testing.T) {
 		t.Errorf("got error %v and warnings %q, want neither", err, warnings)
 	}
 }
+
+func TestAnyFlushSettingReplacesTheSyncOfSingleReplicas(t *testing.T) {
+	if !(Layers{}).Topic(map[string]string{"retention.ms": "1"}).SyncSingleReplica {
+		t.Error("single replicas are not synced by default")
+	}
+	for _, key := range []string{"flush.messages", "flush.ms", "log.flush.interval.messages", "log.flush.interval.ms", "log.flush.scheduler.interval.ms"} {
+		set := map[string]string{key: "9223372036854775807"}
+		if (Layers{Static: set}).Topic(set).SyncSingleReplica {
+			t.Errorf("%s is ignored", key)
+		}
+	}
+}

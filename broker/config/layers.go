@@ -81,3 +81,16 @@ func (l Layers) topicValue(k *Key, topic map[string]string) any {
 	}
 	return k.defaultValue()
 }
+
+// isSet reports whether a topic key, or one of its broker fallbacks, has an explicit value.
+func (l Layers) isSet(k *Key, topic map[string]string) bool {
+	if _, set := topic[k.Name]; set {
+		return true
+	}
+	for _, fallback := range k.Fallbacks {
+		if l.broker(brokerIndex[fallback.Name]) != nil {
+			return true
+		}
+	}
+	return false
+}

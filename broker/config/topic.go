@@ -18,6 +18,7 @@ type Topic struct {
 	RecordBytesMax         int32 // maximum length of a record in a compressed batch
 	FlushMessages          int64 // math.MaxInt64 means never
 	FlushMs                int64 // math.MaxInt64 means never
+	SyncSingleReplica      bool  // no flush setting is explicit
 	TimestampBeforeMaxMs   int64
 	TimestampAfterMaxMs    int64
 	ProducerIDExpirationMs int64
@@ -57,12 +58,17 @@ type Topic struct {
 // NeverMs is the value that disables FlushMs or FlushMessages.
 const NeverMs = math.MaxInt64
 
+// NoFlush is a broker setting that disables the default syncs of single replicas. Every other flush
+// setting overrides it.
+const NoFlush = "log.flush.scheduler.interval.ms=9223372036854775807"
+
 // Topic resolves a topic's configuration, given its settings.
 func (l Layers) Topic(topic map[string]string) Topic {
 	r := reader{func(name string) any { return l.topicValue(topicIndex[name], topic) }}
 	var t Topic
 	fill(&t, topicKeys, func(k *Key) any { return l.topicValue(k, topic) })
 	fill(&t, topicDefaultKeys, l.brokerValue)
+	t.SyncSingleReplica = !l.isSet(topicIndex["flush.messages"], topic) && !l.isSet(topicIndex["flush.ms"], topic)
 	t.CompressionLevel = r.compressionLevel()
 	t.LogAppendTime = r.string("message.timestamp.type") == "LogAppendTime"
 	t.Delete = slices.Contains(r.list("cleanup.policy"), "delete")

@@ -75,7 +75,7 @@ var topicKeys = table(func(t *Topic) []Key {
 			Doc:       "Time between the deletion of a segment and the removal of its files."},
 		{Name: "flush.messages", Field: &t.FlushMessages, Type: Long, Default: MaxLong, Rule: atLeast(1), Importance: Medium, Dynamic: true,
 			Fallbacks: from("log.flush.interval.messages"),
-			Doc:       "Number of records after which an fsync is forced. 1 makes every acknowledged batch durable on each replica; concurrent batches share one fsync."},
+			Doc:       "Number of records after which an fsync is forced. 1 makes every acknowledged batch durable on each replica; concurrent batches share one fsync. A partition with one replica uses 1, unless this key, flush.ms or one of their broker defaults is set."},
 		{Name: "flush.ms", Field: &t.FlushMs, Type: Long, Default: MaxLong, Rule: atLeast(0), Importance: Medium, Dynamic: true,
 			Fallbacks: from("log.flush.interval.ms", "log.flush.scheduler.interval.ms"),
 			Doc:       "Longest time that a record may stay without an fsync."},

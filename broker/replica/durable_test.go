@@ -50,6 +50,36 @@ func TestFlushedRecordsSurvivePowerLossOnAllNodes(t *testing.T) {
 	}
 }
 
+func TestSingleReplicaIsSyncedByDefault(t *testing.T) {
+	for _, test := range []struct {
+		name                       string
+		replicas, adding, removing []int32
+		synced                     bool
+	}{
+		{"one", []int32{1}, nil, nil, true},
+		{"moving", []int32{2, 1}, []int32{2}, []int32{1}, true},
+		{"growing", []int32{1, 2, 3}, []int32{2, 3}, nil, true},
+		{"shrinking", []int32{1, 2}, nil, []int32{2}, true},
+		{"two", []int32{1, 2}, nil, nil, false},
+		{"two, moving", []int32{1, 3, 2}, []int32{3}, []int32{2}, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			testCluster(t, 3, func(c *cluster) {
+				c.settings.SyncSingleReplica, c.settings.MinInsyncReplicas = true, 1
+				c.create(topicID, 1)
+				c.update(func(p *metadata.Partition) {
+					p.Replicas, p.Adding, p.Removing = test.replicas, test.adding, test.removing
+				})
+				c.settle()
+				c.produce(1, -1, "v", 1).want(t, nil)
+				if synced := c.partition(1).Log().SyncedOffset() == 1; synced != test.synced {
+					t.Errorf("synced = %t at the acknowledgement, want %t", synced, test.synced)
+				}
+			})
+		})
+	}
+}
+
 // A follower's fetch acknowledges its records, so they must be durable first.
 func TestFollowerSyncsBeforeAcknowledging(t *testing.T) {
 	testCluster(t, 2, func(c *cluster) {

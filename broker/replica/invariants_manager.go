@@ -94,8 +94,8 @@ func (p *Partition) verifyRegistration(reg *metadata.Partition, settings func() 
 	if p.life.Retired() || own == nil || own.PartitionEpoch <= reg.PartitionEpoch && !own.Equal(reg) {
 		return invariant.Violated("replica/partitions-match-image", "%s: state %q with metadata %+v, but the image has %+v", p, p.life.State(), own, *reg)
 	}
-	if settings != nil && p.settings != settings() {
-		return invariant.Violated("replica/settings-match-image", "%s: settings %+v, but the image has %+v", p, p.settings, settings())
+	if settings != nil && p.settings != settings().of(own) {
+		return invariant.Violated("replica/settings-match-image", "%s: settings %+v, but the image has %+v", p, p.settings, settings().of(own))
 	}
 	m.cleaner.mu.Lock()
 	_, cleaned := m.cleaner.logs[&p.compactor]

@@ -10,6 +10,7 @@ import (
 func SettingsOf(c config.Topic) TopicSettings {
 	return TopicSettings{
 		MinInsyncReplicas: int(c.MinInsyncReplicas),
+		SyncSingleReplica: c.SyncSingleReplica,
 		LeaderThrottled:   ReplicaList(c.LeaderThrottled),
 		FollowerThrottled: ReplicaList(c.FollowerThrottled),
 		Moving:            ReplicaList(c.Moving),

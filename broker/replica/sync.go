@@ -6,12 +6,16 @@ import (
 	"odradek/broker/base/invariant"
 	"odradek/broker/base/pause"
 	"odradek/broker/commitlog"
+	"odradek/broker/config"
 	"odradek/broker/env/buggify"
+	"odradek/broker/metadata"
 )
 
 // TopicSettings holds the topic configs that replication uses.
 type TopicSettings struct {
 	Log commitlog.Config
+	// SyncSingleReplica lets the number of a partition's replicas decide Log.FlushMessages.
+	SyncSingleReplica bool
 	// MinInsyncReplicas is min.insync.replicas.
 	MinInsyncReplicas int
 	Retention         TopicRetention
@@ -23,6 +27,18 @@ type TopicSettings struct {
 	// (mirror.source).
 	Mirror  bool
 	Tiering TopicTiering
+}
+
+// of returns the settings for one of the topic's partitions. No other copy protects a single replica's
+// records from a power loss, so they are synced. That includes a reassignment from or to one replica.
+func (s TopicSettings) of(reg *metadata.Partition) TopicSettings {
+	if s.SyncSingleReplica {
+		s.Log.FlushMessages = config.NeverMs
+		if len(reg.Replicas)-max(len(reg.Adding), len(reg.Removing)) <= 1 {
+			s.Log.FlushMessages = 1
+		}
+	}
+	return s
 }
 
 // durable reports whether a record counts as stored only once it is synced (flush.messages=1).

@@ -127,7 +127,7 @@ func replicaChecks() []Check {
 		{"isr-lacks-acknowledged", all(replicated, acked(func(s history.SendOp) bool { return s.Acks == history.AcksAll })),
 			"An ISR member lacks a record that was acknowledged with acks=all."},
 		{"acknowledged-unsynced", all(syncs, wrote),
-			"With flush.messages=1, a leader acknowledged a batch before it was durable on its disk."},
+			"With flush.messages=1, or by default with one replica, a leader acknowledged a batch before it was durable on its disk."},
 		{"eligible-after-loss", struck(chaos.PowerLoss, chaos.Remount),
 			"A node that may have lost records rejoined, and is still an eligible leader replica."},
 		{"counts-after-loss", all(heals, struck(chaos.LostLog)),

@@ -106,7 +106,7 @@ func lookedUpTime(r *Run) bool {
 	return slices.ContainsFunc(r.History.Reads, func(s history.ReadStep) bool { return s.Since != 0 })
 }
 
-func syncs(r *Run) bool { return slices.ContainsFunc(r.Plan.Cluster.Topics, r.Plan.Cluster.Durable) }
+func syncs(r *Run) bool { return slices.ContainsFunc(r.Plan.Cluster.Topics, r.Plan.Durable) }
 
 // hasOneLog reports whether a topic with records is neither compacted nor may lose any.
 func hasOneLog(r *Run) bool {

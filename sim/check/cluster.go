@@ -57,7 +57,7 @@ type Cluster struct {
 	decayed []StoredBatch
 	// losses holds the faults that may have cost a node data.
 	losses []loss
-	// durable marks the topics with flush.messages=1. reportedUnsynced is set after the first
+	// durable marks the topics whose acknowledged batches must be synced. reportedUnsynced is set after the first
 	// acknowledged-unsynced violation.
 	durable          map[string]bool
 	reportedUnsynced bool
@@ -72,7 +72,7 @@ func NewCluster(c Cluster) *Cluster {
 	}
 	c.durable = map[string]bool{}
 	for _, t := range c.Plan.Cluster.Topics {
-		c.durable[t.Name] = c.Plan.Cluster.Durable(t)
+		c.durable[t.Name] = c.Plan.Durable(t)
 	}
 	return &c
 }

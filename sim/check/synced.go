@@ -16,7 +16,7 @@ import (
 )
 
 // Stored is called when a node acknowledges a batch with acks=all; offset is the batch's base
-// offset. With flush.messages=1, it checks that the batch is already synced on the node's disk.
+// offset. For a durable topic, it checks that the batch is already synced on the node's disk.
 // Relying on a power loss to expose a missing sync would take hundreds of seeds, because the next
 // sync follows within milliseconds. Stored returns an error only if it cannot read the disk.
 func (c *Cluster) Stored(now clock.Time, node string, p history.Partition, offset int64) error {
@@ -33,7 +33,7 @@ func (c *Cluster) Stored(now clock.Time, node string, p history.Partition, offse
 			return fmt.Errorf("%s: %w", node, err)
 		}
 		if c.reportedUnsynced = detail != ""; c.reportedUnsynced {
-			c.violate(now, "acknowledged-unsynced", fmt.Sprintf("%s acknowledged offset %d of %s, which has flush.messages=1: %s", node, offset, p, detail))
+			c.violate(now, "acknowledged-unsynced", fmt.Sprintf("%s acknowledged offset %d of %s, which must be synced first: %s", node, offset, p, detail))
 			break
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 	"odradek/bench/internal/jit"
 	"odradek/bench/internal/results"
+	"odradek/broker/config"
 )
 
 // A spec describes the cluster that a row needs.
@@ -68,10 +69,11 @@ func (r *run) newCluster(s spec) {
 	r.must(c.remove()) // A runner that was killed leaves its nodes behind.
 	r.must(os.MkdirAll(c.dir, 0o755))
 	// The kafka-cluster script overrides these defaults of Kafka, so all sides get the same values.
+	// The flush setting is Kafka's default, without which odradek would sync single replicas.
 	// Files are deleted soon, so that one round does not pay for an earlier one.
 	c.spec.settings = slices.Concat([]string{
 		"offsets.topic.num.partitions=8", "transaction.state.log.num.partitions=8", "group.initial.rebalance.delay.ms=0",
-		fmt.Sprint("min.insync.replicas=", min(c.voters(), 2)), "log.segment.delete.delay.ms=1000",
+		fmt.Sprint("min.insync.replicas=", min(c.voters(), 2)), "log.segment.delete.delay.ms=1000", config.NoFlush,
 	}, s.settings)
 	if s.tiered && r.side.isKafka() {
 		c.nodes.program = r.peerFile("tiered-cluster")

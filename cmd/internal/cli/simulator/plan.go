@@ -35,7 +35,7 @@ func describePlan(out io.Writer, plan *chaos.Plan) {
 	for _, t := range plan.Cluster.Topics {
 		fmt.Fprintf(out, "topic %s: %s of %s, min.insync.replicas %d", t.Name, english.Plural(t.Partitions, "partition", ""),
 			english.Plural(t.ReplicationFactor, "replica", ""), plan.Cluster.MinInsyncReplicas(t))
-		if plan.Cluster.Durable(t) {
+		if plan.Durable(t) {
 			fmt.Fprint(out, ", acknowledged when synced")
 		}
 		fmt.Fprintln(out)
