@@ -24,22 +24,28 @@ type catchUp struct {
 }
 
 // consumeConcurrently consumes while the producers write. It closes ready when the producers may
-// start, which is normally once the consumers are reading. If the workload specifies a backlog, it
-// closes ready immediately, and starts the consumers BacklogSeconds later.
+// start, which is normally once the consumers are connected. If the workload specifies a backlog, it
+// closes ready immediately, and starts the consumers BacklogSeconds after the producers.
 func (r *run) consumeConcurrently(ctx context.Context, ready chan<- struct{}, written <-chan struct{}) error {
 	if r.BacklogSeconds == 0 {
-		return r.consume(ctx, ready, written)
+		return r.consume(ctx, func() error { close(ready); return nil }, written)
 	}
 	close(ready)
+	select {
+	case <-r.producing:
+	case <-ctx.Done():
+	}
 	if !sleepUntil(ctx, time.Now().Add(duration(r.BacklogSeconds))) {
 		return context.Cause(ctx)
 	}
 	if err := r.evictBacklog(); err != nil {
 		return err
 	}
-	backlog, _ := r.produced.counts()
-	r.catchUp.start(backlog, backlog*int64(r.readers()), time.Now())
-	return r.consume(ctx, make(chan struct{}), written)
+	return r.consume(ctx, func() error {
+		backlog, _ := r.produced.counts()
+		r.catchUp.start(backlog, backlog*int64(r.readers()), time.Now())
+		return nil
+	}, written)
 }
 
 // evictBacklog implements Workload.ColdBacklog.

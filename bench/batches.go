@@ -67,7 +67,7 @@ func (r *run) partitionsByLeader(ctx context.Context) (map[string][]*partitionCu
 
 // produceBatches sends the same batch repeatedly, round-robin across the partitions. Each producer
 // has its own connection to every broker.
-func (r *run) produceBatches(ctx context.Context) error {
+func (r *run) produceBatches(ctx context.Context, start func() error) error {
 	batch, records, err := makeBatch(r.payload, int(r.BatchBytes))
 	if err != nil {
 		return err
@@ -79,15 +79,30 @@ func (r *run) produceBatches(ctx context.Context) error {
 	}
 	var sent atomic.Int64
 	senders, ctx := errgroup.WithContext(ctx)
+	var work []func() error
 	for range r.Producers {
 		for address, led := range byLeader {
-			senders.Go(func() error {
-				s := sender{run: r, batch: batch, records: int64(records), sent: &sent}
-				return s.produce(ctx, address, led)
-			})
+			l, err := r.openLink(ctx, address)
+			if err != nil {
+				return err
+			}
+			defer l.close()
+			s := sender{run: r, link: l, batch: batch, records: int64(records), sent: &sent}
+			work = append(work, func() error { return s.produce(led) })
 		}
 	}
-	return senders.Wait()
+	return startAll(senders, start, work)
+}
+
+// startAll calls start, and then runs the work in the group.
+func startAll(group *errgroup.Group, start func() error, work []func() error) error {
+	if err := start(); err != nil {
+		return err
+	}
+	for _, each := range work {
+		group.Go(each)
+	}
+	return group.Wait()
 }
 
 // sender is a producer's connection to one broker.
@@ -108,11 +123,7 @@ type request struct{ head, tail []byte }
 
 // produce sends until the workload is complete, keeping InFlight requests in flight, and waits for
 // all responses.
-func (s *sender) produce(ctx context.Context, address string, to []*partitionCursor) (err error) {
-	if s.link, err = s.openLink(ctx, address); err != nil {
-		return err
-	}
-	defer s.link.close()
+func (s *sender) produce(to []*partitionCursor) error {
 	for _, each := range to {
 		s.requests = append(s.requests, s.encodeRequest(each))
 	}
@@ -193,24 +204,31 @@ func acks(name string) int16 {
 // divided among the consumers, and each consumer has its own connection to every broker. To save
 // CPU, it parses only the batch headers, and verifies CRCs in only one of every checkEvery
 // responses.
-func (r *run) consumeBatches(ctx context.Context) error {
+func (r *run) consumeBatches(ctx context.Context, start func() error) error {
 	byLeader, err := r.partitionsByLeader(ctx)
 	if err != nil {
 		return err
 	}
 	readers, ctx := errgroup.WithContext(ctx)
+	var work []func() error
 	for address, led := range byLeader {
 		for number := range r.Consumers {
 			var share []*partitionCursor
 			for i := number; i < len(led); i += r.Consumers {
 				share = append(share, led[i])
 			}
-			if len(share) > 0 {
-				readers.Go(func() error { return r.fetchAll(ctx, address, share) })
+			if len(share) == 0 {
+				continue
 			}
+			l, err := r.openLink(ctx, address)
+			if err != nil {
+				return err
+			}
+			defer l.close()
+			work = append(work, func() error { return r.fetchAll(l, share) })
 		}
 	}
-	if err := readers.Wait(); err != nil {
+	if err := startAll(readers, start, work); err != nil {
 		return err
 	}
 	produced, _ := r.produced.counts()
@@ -225,12 +243,7 @@ const fetchWait = 500 * time.Millisecond
 
 // fetchAll reads partitions from one broker to their end offsets, with one request in flight for
 // each.
-func (r *run) fetchAll(ctx context.Context, address string, from []*partitionCursor) error {
-	l, err := r.openLink(ctx, address)
-	if err != nil {
-		return err
-	}
-	defer l.close()
+func (r *run) fetchAll(l *link, from []*partitionCursor) error {
 	var inFlight []*partitionCursor // in request order
 	sendFetch := func(p *partitionCursor) error {
 		if p.next >= p.end {

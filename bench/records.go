@@ -32,13 +32,28 @@ const preciseProducersMax = 4
 const overtimeMax = 5 * time.Second
 
 // produceRecords produces with franz-go's producer.
-func (r *run) produceRecords(ctx context.Context) error {
+func (r *run) produceRecords(ctx context.Context, start func() error) error {
+	sets := r.topicSets()
+	var clients []*kgo.Client
+	for i := range r.Producers * len(sets) {
+		client, err := r.client(r.producerOptions(i)...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		clients = append(clients, client)
+	}
+	if err := connect(ctx, clients, openProducer); err != nil {
+		return err
+	}
+	if err := start(); err != nil {
+		return err
+	}
 	var sequence atomic.Int64
 	producers, ctx := errgroup.WithContext(ctx)
 	began := time.Now()
-	sets := r.topicSets()
-	for i := range r.Producers * len(sets) {
-		producers.Go(func() error { return r.produceOne(ctx, i, sets, began, &sequence) })
+	for i, client := range clients {
+		producers.Go(func() error { return r.produceOne(ctx, client, i, sets, began, &sequence) })
 	}
 	return producers.Wait()
 }
@@ -51,15 +66,7 @@ func (r *run) topicSets() [][]string {
 	return [][]string{r.topics}
 }
 
-// produceOne runs one producer until all producers together have written the workload's records, or
-// its duration has passed.
-//
-// Latency is measured from a record's intended send time. With a target rate, that is the record's
-// scheduled time, however late it is actually sent. Records that are delayed by an earlier slow
-// response thus count as slow too, which avoids coordinated omission. Without a target rate, it is
-// the time at which the record is passed to the client library, so the latency is mostly time spent
-// in the library's buffer.
-func (r *run) produceOne(ctx context.Context, number int, sets [][]string, began time.Time, sequence *atomic.Int64) error {
+func (r *run) producerOptions(number int) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.ProducerBatchCompression(compressions[r.Compression]), kgo.MaxBufferedRecords(bufferedRecordsMax),
 		kgo.MaxBufferedBytes(max(bufferedBytesMax, int(r.BatchBytes))),
@@ -76,11 +83,18 @@ func (r *run) produceOne(ctx context.Context, number int, sets [][]string, began
 		options = append(options, kgo.ProduceRequestTimeout(half), kgo.RequestTimeoutOverhead(half),
 			kgo.RetryBackoffFn(func(int) time.Duration { return metadataAgeMin }))
 	}
-	client, err := r.client(options...)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
+	return options
+}
+
+// produceOne runs one producer until all producers together have written the workload's records, or
+// its duration has passed.
+//
+// Latency is measured from a record's intended send time. With a target rate, that is the record's
+// scheduled time, however late it is actually sent. Records that are delayed by an earlier slow
+// response thus count as slow too, which avoids coordinated omission. Without a target rate, it is
+// the time at which the record is passed to the client library, so the latency is mostly time spent
+// in the library's buffer.
+func (r *run) produceOne(ctx context.Context, client *kgo.Client, number int, sets [][]string, began time.Time, sequence *atomic.Int64) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	values := sync.Pool{New: func() any { return new([]byte) }}
@@ -120,7 +134,7 @@ func (r *run) produceOne(ctx context.Context, number int, sets [][]string, began
 			values.Put(value)
 		})
 	}
-	err = client.Flush(ctx)
+	err := client.Flush(ctx)
 	if cause := context.Cause(ctx); cause != nil {
 		err = cause
 	}
@@ -192,11 +206,11 @@ const sleepMax = 2 * time.Millisecond
 var sleep = precise.Sleep
 
 // consumeRecords consumes with franz-go's consumer until it has read all produced records.
-func (r *run) consumeRecords(ctx context.Context, ready chan<- struct{}, written <-chan struct{}) error {
+func (r *run) consumeRecords(ctx context.Context, start func() error, written <-chan struct{}) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	consumers, ctx := errgroup.WithContext(ctx)
-	var started sync.WaitGroup
+	var clients []*kgo.Client
 	assigned := r.newAssignment()
 	contextOption, closing := lifetime(ctx)
 	sets := r.topicSets()
@@ -214,18 +228,26 @@ func (r *run) consumeRecords(ctx context.Context, ready chan<- struct{}, written
 			return err
 		}
 		defer client.Close()
-		started.Add(1)
+		client.PauseFetchTopics(r.topics...)
+		clients = append(clients, client)
+	}
+	defer closing()
+	if err := connect(ctx, clients, openConsumer); err != nil {
+		return err
+	}
+	assigned.wait(ctx)
+	if err := start(); err != nil {
+		return err
+	}
+	for _, client := range clients {
+		client.ResumeFetchTopics(r.topics...)
 		polled := make(chan struct{}, 1)
-		consumers.Go(func() error { return r.consumeOne(ctx, client, started.Done, polled, written, cancel) })
+		consumers.Go(func() error { return r.consumeOne(ctx, client, polled, written, cancel) })
 		if r.CommitEachPoll {
 			consumers.Go(func() error { return r.commitPolls(ctx, client, polled) })
 		}
 	}
-	started.Wait()
-	assigned.wait(ctx)
-	close(ready)
 	err := consumers.Wait()
-	closing()
 	if errors.Is(context.Cause(ctx), errAllRead) || errors.Is(err, errAllRead) {
 		return nil
 	}
@@ -267,15 +289,11 @@ func (r *run) consumerOptions(number int, group string, topics []string) []kgo.O
 
 // consumeOne runs one consumer. The first consumer to see that all records were read calls end,
 // which stops the others. It signals polled after each poll that returns records.
-func (r *run) consumeOne(ctx context.Context, client *kgo.Client, begun func(), polled chan<- struct{}, written <-chan struct{}, end context.CancelCauseFunc) error {
-	begin := sync.OnceFunc(begun)
-	// Signal the start after a delay at the latest, because polling an empty topic blocks.
-	time.AfterFunc(metadataAgeMin, begin)
+func (r *run) consumeOne(ctx context.Context, client *kgo.Client, polled chan<- struct{}, written <-chan struct{}, end context.CancelCauseFunc) error {
 	for number := int64(0); ; {
 		pollCtx, cancel := context.WithTimeout(ctx, watchInterval)
 		fetches := client.PollFetches(pollCtx)
 		cancel()
-		begin()
 		if err := fetches.Err0(); err != nil && !errors.Is(err, context.DeadlineExceeded) && !r.fromFault(err) {
 			return errors.Join(context.Cause(ctx), err)
 		}

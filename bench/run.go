@@ -55,18 +55,19 @@ const metadataAgeMin = 100 * time.Millisecond
 type run struct {
 	Workload
 	Options
-	payload  *payload
-	topics   []string
-	wire     *wire
-	produced *recorder // acknowledged
-	consumed *recorder // latencies are from the intended send time to delivery
-	commits  *recorder // transaction commits
-	started  time.Time
-	catchUp  catchUp
-	evicted  chan struct{} // closed when a cold backlog has left the page cache
-	phases   *phases       // nil without faults
-	batchCRC uint32        // the CRC of the batch that the "batches" client repeats
-	brokers  int           // the number of leaders that the "batches" client found
+	payload   *payload
+	topics    []string
+	wire      *wire
+	produced  *recorder // acknowledged
+	consumed  *recorder // latencies are from the intended send time to delivery
+	commits   *recorder // transaction commits
+	started   time.Time
+	producing chan struct{} // closed when the producers have started
+	catchUp   catchUp
+	evicted   chan struct{} // closed when a cold backlog has left the page cache
+	phases    *phases       // nil without faults
+	batchCRC  uint32        // the CRC of the batch that the "batches" client repeats
+	brokers   int           // the number of leaders that the "batches" client found
 }
 
 // Run creates the workload's topics, produces and consumes as it specifies, and deletes its topics
@@ -87,6 +88,8 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 	}
 	if w.Records > 0 || o.Trouble != nil {
 		w.WarmupSeconds, w.LeadInSeconds = w.WarmupSeconds+w.LeadInSeconds, 0
+	} else if w.Client == clientRecords && w.Read != readAfter && w.BacklogSeconds == 0 {
+		w.WarmupSeconds, w.LeadInSeconds = 0, w.WarmupSeconds+w.LeadInSeconds
 	}
 	if w.WarmupSeconds > 0 {
 		warmup := w
@@ -104,7 +107,7 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 			return nil, fmt.Errorf("warm-up: %w", err)
 		}
 	}
-	r := &run{Workload: w, Options: o, evicted: make(chan struct{}), payload: newPayload(w), wire: &wire{via: o.Dial, viaAuthenticated: o.DialAuthenticated}, produced: newRecorder(), consumed: newRecorder(), commits: newRecorder()}
+	r := &run{Workload: w, Options: o, producing: make(chan struct{}), evicted: make(chan struct{}), payload: newPayload(w), wire: &wire{via: o.Dial, viaAuthenticated: o.DialAuthenticated}, produced: newRecorder(), consumed: newRecorder(), commits: newRecorder()}
 	contextOption, closing := lifetime(ctx)
 	admin, err := r.client(contextOption)
 	if err != nil {
@@ -213,10 +216,6 @@ func ready(details kadm.TopicDetails, topics []string, partitions int) bool {
 // measure runs the produce and consume stages, and collects the result.
 func (r *run) measure(ctx context.Context) (*Result, error) {
 	result := &Result{Workload: r.Workload, Began: time.Now().UTC(), Machine: thisMachine()}
-	whole, err := newGauge(r.PIDs, r.wire)
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	parts, ctx := errgroup.WithContext(ctx)
@@ -230,28 +229,32 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 			return nil, parts.Wait()
 		}
 	}
-	r.started = time.Now()
-	if r.phases != nil {
-		r.phases.began = r.started
-	}
-	stop := r.watch(result)
-	defer stop()
-	produce, err := newGauge(r.PIDs, r.wire)
-	if err != nil {
-		return nil, err
-	}
-	if r.Trouble != nil {
-		parts.Go(func() error { return r.runFaults(ctx) })
-	}
+	var produce gauge
 	var leadIn errgroup.Group
-	if r.LeadInSeconds > 0 {
-		leadIn.Go(func() (err error) {
-			produce, err = r.awaitLeadIn(ctx)
-			whole = produce
+	stop := func() {}
+	defer func() { stop() }()
+	err := r.produce(ctx, func() (err error) {
+		r.started = time.Now()
+		if r.phases != nil {
+			r.phases.began = r.started
+		}
+		close(r.producing)
+		stop = r.watch(result)
+		if produce, err = newGauge(r.PIDs, r.wire); err != nil {
 			return err
-		})
-	}
-	if err = r.produce(ctx); err == nil {
+		}
+		if r.Trouble != nil {
+			parts.Go(func() error { return r.runFaults(ctx) })
+		}
+		if r.LeadInSeconds > 0 {
+			leadIn.Go(func() (err error) {
+				produce, err = r.awaitLeadIn(ctx)
+				return err
+			})
+		}
+		return nil
+	})
+	if err == nil {
 		err = leadIn.Wait()
 	}
 	if err != nil {
@@ -265,26 +268,28 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	}
 	result.RateMissed = r.Rate > 0 && result.Produce.Bound != "rate"
 	close(written)
-	consume := produce
+	consume, consumeRate := produce, r.Rate
 	if r.Read == readAfter {
 		if err := r.evictBacklog(); err != nil {
 			return nil, err
 		}
-		if consume, err = newGauge(r.PIDs, r.wire); err != nil {
-			return nil, err
+		consumeRate = 0
+		start := func() (err error) {
+			consume, err = newGauge(r.PIDs, r.wire)
+			return err
 		}
-		parts.Go(func() error { return prefixError("consume", r.consume(ctx, make(chan struct{}), written)) })
+		parts.Go(func() error { return prefixError("consume", r.consume(ctx, start, written)) })
 	}
 	if err := parts.Wait(); err != nil {
 		return nil, err
 	}
 	if r.Read != readNone {
-		if result.Consume, err = consume.read(r.consumed, r.Rate, r.threads(r.Read == readConcurrently, true)); err != nil {
+		if result.Consume, err = consume.read(r.consumed, consumeRate, r.threads(r.Read == readConcurrently, true)); err != nil {
 			return nil, err
 		}
 	}
 	broker, err := usagesOf(r.PIDs)
-	result.Broker = sum(broker).since(sum(whole.broker))
+	result.Broker = sum(broker).since(sum(produce.broker))
 	stop()
 	result.latencies(r.produced, r.consumed)
 	if r.phases != nil {
@@ -329,20 +334,20 @@ func prefixError(what string, err error) error {
 	return nil
 }
 
-// produce writes all records of the workload.
-func (r *run) produce(ctx context.Context) error {
+// produce writes all records of the workload. It calls start when the producers are connected.
+func (r *run) produce(ctx context.Context, start func() error) error {
+	produce := r.produceRecords
 	if r.Client == clientBatches {
-		return r.withWatchdog(ctx, r.produced, "acknowledged", r.produceBatches)
+		produce = r.produceBatches
 	}
-	return r.withWatchdog(ctx, r.produced, "acknowledged", r.produceRecords)
+	return r.withWatchdog(ctx, r.produced, "acknowledged", func(ctx context.Context) error { return produce(ctx, start) })
 }
 
-// consume reads the produced records, and closes ready once it has started. The caller closes
+// consume reads the produced records. It calls start when the consumers are connected. The caller closes
 // written when the producers have finished, so that consume knows how many records to expect.
-func (r *run) consume(ctx context.Context, ready chan<- struct{}, written <-chan struct{}) error {
+func (r *run) consume(ctx context.Context, start func() error, written <-chan struct{}) error {
 	if r.Client == clientBatches {
-		close(ready)
-		return r.withWatchdog(ctx, r.consumed, "read", r.consumeBatches)
+		return r.withWatchdog(ctx, r.consumed, "read", func(ctx context.Context) error { return r.consumeBatches(ctx, start) })
 	}
-	return r.consumeRecords(ctx, ready, written)
+	return r.consumeRecords(ctx, start, written)
 }

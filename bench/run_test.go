@@ -202,7 +202,7 @@ func TestAlteredValuesAreDetected(t *testing.T) {
 					written = slices.Clone(req.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records)
 					return false
 				}})
-				c.Inject(brokertest.Fault{Key: kmsg.Fetch, Respond: func(req kmsg.Request) kmsg.Response { return alteredFetchResponse(req.(*kmsg.FetchRequest), written) }})
+				c.Inject(brokertest.Fault{Key: kmsg.Fetch, Match: func(req kmsg.Request) bool { return len(req.(*kmsg.FetchRequest).Topics) > 0 }, Respond: func(req kmsg.Request) kmsg.Response { return alteredFetchResponse(req.(*kmsg.FetchRequest), written) }})
 				_, err := runWorkload(t, c, `{"record_bytes": 1000, "records": 1, "batch_bytes": 2000, "client": "`+client+`"}`, Options{})
 				if err == nil || !strings.Contains(err.Error(), wantError) {
 					t.Errorf("got error %v, want %q", err, wantError)

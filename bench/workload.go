@@ -82,10 +82,11 @@ type Workload struct {
 	Rate    int     `json:"rate,omitempty"`
 	Records int64   `json:"records,omitempty"` // records to write; 0 to run for Seconds
 	Seconds float64 `json:"seconds,omitempty"` // the maximum time to produce
-	// WarmupSeconds is how long the same workload first runs on separate topics, unmeasured.
+	// WarmupSeconds is how long the same workload first runs unmeasured. It is added to the lead-in where
+	// that is possible, and otherwise runs on separate topics.
 	WarmupSeconds float64 `json:"warmup_seconds,omitempty"`
 	// LeadInSeconds is how long the clients run on the measured topics before Seconds starts, so
-	// that connecting is not measured. Only Result.Series includes it. In a run with Records or
+	// that the load has settled. Only Result.Series includes it. In a run with Records or
 	// with faults, it becomes a warm-up.
 	LeadInSeconds float64 `json:"lead_in_seconds,omitempty"`
 	// BurstRecords is the number of records that a producer sends at a time. Without a rate,

@@ -112,28 +112,31 @@ type Row struct {
 	Ours, Peer           Sample
 	OursCPU, PeerCPU     Sample // broker CPU-seconds per GiB
 	OursBound, PeerBound string // the most frequent bottleneck
+	incomparable         bool   // see Group.Differences
 }
 
 // moreIsBetter reports whether the row is a rate. For times and memory, less is better.
 func (r Row) moreIsBetter() bool { return strings.HasSuffix(r.Unit, "/s") }
 
 // Better returns the factor by which Ours outperforms Peer, and its range over the rounds. ok is
-// false if a side is empty or has a value that is not positive.
+// false if the sides are incomparable, or if one is empty or has a value that is not positive.
 func (r Row) Better() (factor, low, high float64, ok bool) {
 	ours, peer := r.Ours, r.Peer
 	if !r.moreIsBetter() {
 		ours, peer = peer, ours
 	}
-	return medianRatio(ours, peer)
+	return r.medianRatio(ours, peer)
 }
 
 // Cheaper is like Better for the brokers' CPU time per GiB.
-func (r Row) Cheaper() (factor, low, high float64, ok bool) { return medianRatio(r.PeerCPU, r.OursCPU) }
+func (r Row) Cheaper() (factor, low, high float64, ok bool) {
+	return r.medianRatio(r.PeerCPU, r.OursCPU)
+}
 
 // medianRatio returns the ratio of the medians of a and b. low and high are the smallest and
 // largest ratio between any value of a and any value of b.
-func medianRatio(a, b Sample) (factor, low, high float64, ok bool) {
-	if len(a) == 0 || len(b) == 0 || slices.Min(a) <= 0 || slices.Min(b) <= 0 {
+func (r Row) medianRatio(a, b Sample) (factor, low, high float64, ok bool) {
+	if r.incomparable || len(a) == 0 || len(b) == 0 || slices.Min(a) <= 0 || slices.Min(b) <= 0 {
 		return 0, 0, 0, false
 	}
 	return a.Median() / b.Median(), slices.Min(a) / slices.Max(b), slices.Max(a) / slices.Min(b), true
@@ -170,7 +173,7 @@ func (m Measure) of(results []*bench.Result) (figures, cpus Sample, bound string
 // after a single round.
 func (r Row) Line() string {
 	line := fmt.Sprintf("row=%s ours=%s peer=%s ratio=%s cpu_ratio=%s spread=%s unit=%s",
-		r.Name, number(r.Ours.Median()), number(r.Peer.Median()), quotient(r.Ours, r.Peer), quotient(r.OursCPU, r.PeerCPU),
+		r.Name, number(r.Ours.Median()), number(r.Peer.Median()), r.quotient(r.Ours, r.Peer), r.quotient(r.OursCPU, r.PeerCPU),
 		r.spread("-"), r.Unit)
 	if len(r.OursCPU) > 0 && r.OursCPU.Median() > 0 {
 		line += fmt.Sprintf(" ours_cpu=%.2f peer_cpu=%.2f", r.OursCPU.Median(), r.PeerCPU.Median())
@@ -202,8 +205,8 @@ func number(v float64) string {
 	}
 }
 
-func quotient(ours, peer Sample) string {
-	if peer.Median() == 0 || len(ours) == 0 {
+func (r Row) quotient(ours, peer Sample) string {
+	if r.incomparable || peer.Median() == 0 || len(ours) == 0 {
 		return "-"
 	}
 	return fmt.Sprintf("%.3f", ours.Median()/peer.Median())

@@ -117,7 +117,7 @@ func TestPage(t *testing.T) {
 	text := page.Markdown()
 	at := 0
 	for _, want := range []string{
-		"# odradek compared with Apache Kafka", "at commit abc; 2 cores", "\n    make bench-peer\n",
+		"# ours compared with peer", "Commit: abc.", "Machine: 2 cores.", "\n    make bench-peer\n",
 		"\n| produce 1KB rf1 | MiB/s | 300 | 100 | 3.000 | 0.00 | 1.00 | 4.00 | 0.250 | client | client | 3 |\n",
 		"\n| start rf1 | ms | 25.0 | 3000 | 0.008 | 0.33 |  |  |  |  |  | 2 |\n",
 		"\n## Compared with a bare process\n", "\n| row | unit | ours | bare process | ratio |",
@@ -136,6 +136,33 @@ func TestPage(t *testing.T) {
 	file(t, dir, "idle-peer.MiB", "three")
 	if _, err := ReadGroups(dir, "ours", "peer"); err == nil {
 		t.Error("a file with text instead of numbers was accepted")
+	}
+}
+
+func TestPageStatesOnlyWhatItsResultsRecord(t *testing.T) {
+	run := func(began int64, acks string) *bench.Result {
+		r := closed(float64(100*began), 1)
+		r.Began, r.Workload.Acks = time.Unix(began, 0), acks
+		return r
+	}
+	for name, each := range map[string]struct {
+		ours, peer []*bench.Result
+		want       string
+		ratio      bool
+	}{
+		"turns":      {[]*bench.Result{run(1, "1"), run(4, "1")}, []*bench.Result{run(2, "1"), run(3, "1")}, "single round.\n\nThe column limit", true},
+		"sequential": {[]*bench.Result{run(1, "1"), run(2, "1")}, []*bench.Result{run(3, "1"), run(4, "1")}, "did not take several turns in produce_x", true},
+		"other acks": {[]*bench.Result{run(1, "1")}, []*bench.Result{run(2, "all")}, `differ in acks ("1" and "all").`, false},
+	} {
+		sides := [2]string{"ours", "peer"}
+		page := Page{Sides: sides, Groups: []Group{{Name: "produce_x", Sides: sides, Results: [2][]*bench.Result{each.ours, each.peer}}}}
+		text, row := page.Markdown(), page.Rows()[0]
+		if !strings.Contains(text, each.want) || strings.Contains(text, "Kafka") || strings.Contains(text, "Commit") {
+			t.Errorf("%s: want %q and no invented facts in:\n%s", name, each.want, text)
+		}
+		if _, _, _, ok := row.Better(); ok != each.ratio || (row.Cells()[4] != "-") != each.ratio {
+			t.Errorf("%s: got the cells %q and a bar = %t", name, row.Cells(), ok)
+		}
 	}
 }
 

@@ -32,7 +32,11 @@ func (g Group) Rows() []Row {
 	if kind == "java" { // keep the prefix, because other rows have the same parameters
 		what = g.Name
 	}
-	return Rows(what, g.Results[0], g.Results[1])
+	rows, incomparable := Rows(what, g.Results[0], g.Results[1]), len(g.Differences()) > 0
+	for i := range rows {
+		rows[i].incomparable = incomparable
+	}
+	return rows
 }
 
 // limitSide is the name of the second side when it is the machine's baseline

@@ -16,8 +16,10 @@ func Comparison(p compare.Page) reports.Measurement {
 	m := reports.Measurement{
 		Title: p.Title(), Sides: p.Sides[:], Commands: p.Commands, Words: p.How(),
 		Sections: append(ratioSections(compared), reports.Section{Name: "Figures", Tables: []reports.Table{figureTable(compared)}}),
-		Facts:    []reports.Fact{{Name: "Commit", Words: []string{p.Commit}}, {Name: "Date", Words: []string{p.Date}}, {Name: "Machine", Words: []string{p.Machine}}},
 		Notes:    notes,
+	}
+	for name, value := range p.Facts() {
+		m.Facts = append(m.Facts, reports.Fact{Name: name, Words: []string{value}})
 	}
 	if len(baseline.Groups) > 0 {
 		m.Sections = append(m.Sections, reports.Section{Name: baseline.Title(), Words: baseline.How(), Tables: []reports.Table{figureTable(baseline)}})
@@ -34,8 +36,15 @@ func Comparison(p compare.Page) reports.Measurement {
 
 // Section returns the description, charts and tables of one workload. Every side needs a result.
 func Section(name string, sides []Side) reports.Section {
-	workload := strings.Join(describeWorkload(sides[0].Results[0].Workload), "; ") + "."
-	return reports.Section{Name: name, Words: []string{workload}, Charts: charts(sides), Tables: tables(sides)}
+	var workloads, bySide []string
+	for _, side := range sides {
+		workload := strings.Join(describeWorkload(side.Results[0].Workload), "; ") + "."
+		workloads, bySide = append(workloads, workload), append(bySide, side.Name+": "+workload)
+	}
+	if workloads = slices.Compact(workloads); len(workloads) > 1 {
+		workloads = bySide
+	}
+	return reports.Section{Name: name, Words: workloads, Charts: charts(sides), Tables: tables(sides)}
 }
 
 func displayName(name string) string { return strings.ReplaceAll(name, "_", " ") }

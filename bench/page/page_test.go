@@ -125,7 +125,7 @@ func TestComparisonPage(t *testing.T) {
 	figures := compare.Group{Name: "start_rf1", Sides: g.Sides, Unit: "ms", Figures: [2]compare.Sample{{20, 30}, {2000, 2500}}}
 	page := render(t, Comparison(compare.Page{Sides: g.Sides, Commit: "abc", Date: "2026-01-02", Machine: "2 cores", Commands: []string{"make bench-peer"}, Groups: []compare.Group{g, figures}}))
 	for _, words := range []string{
-		"<h1>odradek compared with Apache Kafka</h1>", "produce p99 1KB rf1", "10 ×", "90 ×", " and 148", "How many times less CPU", "<h2 id=\"h-3\">latency 1KB rf1</h2>",
+		"<h1>ours compared with peer</h1>", "produce p99 1KB rf1", "10 ×", "90 ×", " and 148", "How many times less CPU", "<h2 id=\"h-3\">latency 1KB rf1</h2>",
 		"ours, Writing and reading", "peer, written", "start rf1", "2 cores",
 	} {
 		if !strings.Contains(page, words) {

@@ -75,6 +75,9 @@ func Command() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := applyProducerSettings(&w, cluster.Settings, command.ErrOrStderr()); err != nil {
+			return err
+		}
 		client, err := cluster.Connect(command) // fail early if no broker is reachable
 		if err != nil {
 			return err
