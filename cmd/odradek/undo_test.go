@@ -86,7 +86,7 @@ func TestProtectionAndWarningsOfLoss(t *testing.T) {
 		}
 	}
 	expect("will soon delete records of t-0 that group g", "doctor")
-	expect("24h0m0s deletes up to 4 of the 10 records", "apply", writeTemp(t, "topics: {t: {config: {retention.ms: 86400000}}}"))
+	expect("1 day deletes up to 4 of the 10 records", "apply", writeTemp(t, "topics: {t: {config: {retention.ms: 86400000}}}"))
 	runSteps(t, c, []step{{line: deletion}})
 	expect("group g has missed up to 3 records of t-0", "doctor")
 	runSteps(t, c, []step{{line: "config --alter --entity-type brokers --entity-default --add-config log.retention.bytes=0", want: "up to 7 of the 7 records of topic t"}})

@@ -119,6 +119,9 @@ func deleteUser(c *call) (*change, error) {
 	if len(existing) == 0 {
 		return nil, httpError(http.StatusNotFound, "There is no such user.")
 	}
+	if params.User == c.User {
+		return nil, errLocksOut
+	}
 	return &change{
 		Title: "Delete user " + params.User, Confirm: "Delete", Effects: []effect{{What: "User " + params.User, Before: "can log in"}},
 		Warnings: append(groups.OwnerWarnings(c.Context(), c.client, "User:"+params.User), "The user's ACLs are not deleted, and open connections are not closed."),
@@ -170,7 +173,7 @@ func displayName(name fmt.Stringer) string {
 	return strings.ToLower(strings.ReplaceAll(name.String(), "_", " "))
 }
 
-func listRules(c *call) (any, error) {
+func (c *call) rules() ([]rule, error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
@@ -181,18 +184,25 @@ func listRules(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, search := []rule{}, strings.ToLower(c.text("search"))
+	rows := []rule{}
 	for _, resource := range resp.Resources {
 		for _, a := range resource.ACLs {
-			r := rule{
+			rows = append(rows, rule{
 				a.Principal, a.Host, a.PermissionType == kmsg.ACLPermissionTypeAllow, displayName(a.Operation), displayName(resource.ResourceType), resource.ResourceName,
 				resource.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
-			}
-			if strings.Contains(strings.ToLower(r.String()), search) {
-				rows = append(rows, r)
-			}
+			})
 		}
 	}
+	return rows, nil
+}
+
+func listRules(c *call) (any, error) {
+	rows, err := c.rules()
+	if err != nil {
+		return nil, err
+	}
+	search := strings.ToLower(c.text("search"))
+	rows = slices.DeleteFunc(rows, func(r rule) bool { return !strings.Contains(strings.ToLower(r.String()), search) })
 	slices.SortFunc(rows, func(a, b rule) int { return strings.Compare(a.String(), b.String()) })
 	return paginate(c, rows, ruleOrders), nil
 }
@@ -237,14 +247,26 @@ func addRule(c *call) (*change, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Only a new rule is tidied, because a deletion must match what is stored.
+	principal, isPrincipal := acl.ParsePrincipal(params.Rule.Principal)
+	principal.Type, principal.Name = strings.TrimSpace(principal.Type), strings.TrimSpace(principal.Name)
+	if isPrincipal && principal.Name == "" {
+		return nil, httpError(http.StatusBadRequest, "Enter the principal's name, as in User:ann, or User:* for all.")
+	} else if isPrincipal {
+		params.Rule.Principal = principal.String()
+	}
+	params.Rule.Name = strings.TrimSpace(params.Rule.Name)
 	creation, err := params.Rule.parse()
 	if err != nil {
 		return nil, err
 	}
 	params.Rule.Host, params.Rule.Name = creation.Host, creation.ResourceName
-	// Fail now, before the preview, if the user may not even list ACLs.
-	if _, err := listRules(c); err != nil {
+	rules, err := c.rules()
+	if err != nil {
 		return nil, err
+	}
+	if c.locksOut(rules, append(rules, params.Rule)) {
+		return nil, errLocksOut
 	}
 	return &change{Title: "Add an ACL", Confirm: "Add", Effects: []effect{{What: "ACL", After: params.Rule.String()}}, apply: func(c *call) error {
 		req := kmsg.NewPtrCreateACLsRequest()
@@ -265,6 +287,10 @@ func deleteRule(c *call) (*change, error) {
 	a, err := params.Rule.parse()
 	if err != nil {
 		return nil, err
+	}
+	rules, _ := c.rules() // A user who may not list ACLs may not delete them either.
+	if c.locksOut(rules, slices.DeleteFunc(slices.Clone(rules), func(r rule) bool { return r == params.Rule })) {
+		return nil, errLocksOut
 	}
 	var warnings []string
 	if params.Rule.Allow && a.ResourceType == kmsg.ACLResourceTypeTopic {

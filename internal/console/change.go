@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"odradek/broker/base/passing"
 )
 
@@ -24,9 +26,15 @@ type change struct {
 	// to revert it.
 	Destroys bool   `json:"destroys,omitempty"`
 	Undo     string `json:"undo,omitempty"`
+	// Topic is the name that the user must type, because the change deletes records of that topic.
+	Topic string `json:"topic,omitempty"`
 
+	// basis describes the state on which the preview depends. The change is applied only if planning it
+	// again gives the same basis. The default is its title and effects.
+	basis     string
+	request   []byte
 	createdAt time.Time
-	bytes     int // size of the request or record that apply may retain
+	bytes     int // size of the request and record that are retained
 	apply     func(*call) error
 }
 
@@ -110,21 +118,30 @@ func (s *changes) take(id string) *change {
 	return found
 }
 
-// previewChange returns the effects that a change would have.
-func previewChange(c *call) (any, error) {
+// plan returns the change that the call's body requests.
+func plan(c *call) (*change, error) {
 	var params struct{ Kind string }
 	if err := c.decode(&params); err != nil {
 		return nil, err
 	}
-	plan := planners[params.Kind]
-	if plan == nil {
+	planner := planners[params.Kind]
+	if planner == nil {
 		return nil, httpError(http.StatusBadRequest, fmt.Sprintf("Unknown kind of change %q.", params.Kind))
 	}
+	planned, err := planner(c)
+	if err == nil && planned.basis == "" {
+		planned.basis = fmt.Sprint(planned.Title, planned.Effects)
+	}
+	return planned, err
+}
+
+// previewChange returns the effects that a change would have.
+func previewChange(c *call) (any, error) {
 	planned, err := plan(c)
 	if err != nil {
 		return nil, err
 	}
-	planned.bytes = min(max(planned.bytes, len(c.body)), bodyMax)
+	planned.request, planned.bytes = c.body, min(planned.bytes+len(c.body), bodyMax)
 	c.pending.add(planned)
 	preview := *planned
 	if n := len(preview.Effects); n > effectsMax {
@@ -135,7 +152,7 @@ func previewChange(c *call) (any, error) {
 
 // applyChange applies a previewed change.
 func applyChange(c *call) (any, error) {
-	var params struct{ ID string }
+	var params struct{ ID, Topic string }
 	if err := c.decode(&params); err != nil {
 		return nil, err
 	}
@@ -143,14 +160,37 @@ func applyChange(c *call) (any, error) {
 	if planned == nil {
 		return nil, httpError(http.StatusGone, "This change was already confirmed, or its preview has expired. Preview it again.")
 	}
-	c.use(c.writer)
-	if err := passing.Retry(c.Context(), retryTimeout, func() error { return planned.apply(c) }); err != nil {
+	if params.Topic != planned.Topic {
+		return nil, httpError(http.StatusBadRequest, "This change deletes records. Preview it again, and type the topic's name.")
+	}
+	err := passing.Retry(c.Context(), retryTimeout, func() error { return planned.checkCurrent(*c) })
+	if err == nil {
+		c.use(c.writer)
+		err = passing.Retry(c.Context(), retryTimeout, func() error { return planned.apply(c) })
+	}
+	if err != nil {
 		// Convert the error so that dispatch does not retry this handler. The change was already
 		// removed from the session, so a retry could not find it.
 		return nil, explain(err)
 	}
 	c.console.Logger.Info("console: changed", "user", c.User, "client", c.RemoteAddr, "change", planned.Title)
 	return struct{}{}, nil
+}
+
+// checkCurrent returns an error if the preview no longer describes what the change would do.
+func (previewed *change) checkCurrent(c call) error {
+	c.body = previewed.request
+	now, err := plan(&c)
+	if err == nil && (now.basis != previewed.basis || now.Topic != previewed.Topic) {
+		return httpError(http.StatusConflict, "Nothing was changed, because the cluster has changed since this preview. Preview it again.")
+	}
+	return err
+}
+
+// timeText formats a Unix time in milliseconds for a preview.
+func timeText(ms int64) string {
+	at := time.UnixMilli(ms)
+	return at.UTC().Format("2006-01-02 15:04:05 MST") + " (" + humanize.Time(at) + ")"
 }
 
 // decodeParams decodes the parameters of a change.

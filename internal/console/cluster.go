@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -150,18 +151,26 @@ type moveRow struct {
 }
 
 func listMoves(c *call) (any, error) {
-	moving, err := c.admin.ListPartitionReassignments(c.Context(), nil)
+	moving, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(c.Context(), c.client) // kadm can't list all
+	if err == nil {
+		err = kerr.ErrorForCode(moving.ErrorCode)
+	}
 	if err != nil {
 		return nil, err
 	}
 	rows, topics := []moveRow{}, kadm.TopicsSet{}
-	for _, m := range moving.Sorted() {
-		rows = append(rows, moveRow{
-			Topic: m.Topic, Partition: m.Partition, Adding: m.AddingReplicas, Removing: m.RemovingReplicas, Copied: -1, Bytes: -1,
-			To: slices.DeleteFunc(slices.Clone(m.Replicas), func(id int32) bool { return slices.Contains(m.RemovingReplicas, id) }),
-		})
-		topics.Add(m.Topic, m.Partition)
+	for _, t := range moving.Topics {
+		for _, m := range t.Partitions {
+			rows = append(rows, moveRow{
+				Topic: t.Topic, Partition: m.Partition, Adding: append([]int32{}, m.AddingReplicas...), Removing: append([]int32{}, m.RemovingReplicas...), Copied: -1, Bytes: -1,
+				To: slices.DeleteFunc(m.Replicas, func(id int32) bool { return slices.Contains(m.RemovingReplicas, id) }),
+			})
+			topics.Add(t.Topic, m.Partition)
+		}
 	}
+	slices.SortFunc(rows, func(a, b moveRow) int {
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
 	page := paginate(c, rows, nil)
 	if len(topics) == 0 {
 		return page, nil
@@ -196,15 +205,19 @@ func nodesText(ids []int32) string {
 	return "nodes " + strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ", "), "[]")
 }
 
-// movePartition reassigns a partition. An empty replica list cancels the reassignment in progress.
+// movePartition reassigns a partition. With Cancel, it stops the reassignment in progress.
 func movePartition(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		Topic     string
 		Partition int32
 		Replicas  []int32 // the first is the preferred leader
+		Cancel    bool
 	}](c)
 	if err != nil {
 		return nil, err
+	}
+	if params.Cancel != (len(params.Replicas) == 0) {
+		return nil, httpError(http.StatusBadRequest, "Enter the IDs of the target nodes.")
 	}
 	found, err := c.admin.Metadata(c.Context(), params.Topic)
 	if err == nil {
@@ -224,12 +237,14 @@ func movePartition(c *call) (*change, error) {
 	}
 	name := fmt.Sprintf("%s, partition %d", params.Topic, params.Partition)
 	planned := &change{Title: "Move " + name, Confirm: "Move", Effects: []effect{{"Replicas", nodesText(p.Replicas), nodesText(params.Replicas)}}}
-	if len(params.Replicas) == 0 {
+	if params.Cancel {
 		planned.Title, planned.Confirm, planned.Effects[0].After = "Cancel the move of "+name, "Cancel the move", "the replicas before the move"
+	} else if len(params.Replicas) < len(p.Replicas) {
+		planned.Warnings = c.fewerReplicasWarnings(params.Topic, len(params.Replicas))
 	}
 	planned.apply = func(c *call) error {
 		var req kadm.AlterPartitionAssignmentsReq
-		if len(params.Replicas) == 0 {
+		if params.Cancel {
 			req.CancelAssign(params.Topic, params.Partition)
 		} else {
 			req.Assign(params.Topic, params.Partition, params.Replicas)
@@ -239,6 +254,17 @@ func movePartition(c *call) (*change, error) {
 		return err
 	}
 	return planned, nil
+}
+
+func (c *call) fewerReplicasWarnings(topic string, replicas int) []string {
+	warnings := []string{"The partition keeps only " + english.Plural(replicas, "replica", "") + ", and so survives fewer failures."}
+	settings, _ := c.settings(kmsg.ConfigResourceTypeTopic, topic) // They need a further permission.
+	for _, s := range settings {
+		if required, _ := strconv.Atoi(s.Value); s.Key == "min.insync.replicas" && required > replicas {
+			warnings = append(warnings, "That is fewer than its min.insync.replicas of "+s.Value+".")
+		}
+	}
+	return warnings
 }
 
 // electLeaders runs a preferred leader election for the partitions whose preferred leader is in

@@ -218,6 +218,18 @@ func TestRegisterProduceAndSearchWithSchemas(t *testing.T) {
 		t.Errorf("search = %+v, want three records, the first two with decoded Protobuf keys", found)
 	}
 
+	unions := `{"type":"record","name":"Event","fields":[{"name":"n","type":["int","long"]},{"name":"note","type":["null","string"]},{"name":"ev","type":[` +
+		`{"type":"record","name":"Created","fields":[{"name":"id","type":"int"}]},{"type":"record","name":"Cancelled","fields":[{"name":"id","type":"int"}]}]}]}`
+	b.confirm(map[string]any{"kind": "register schema", "subject": "orders-value", "type": "AVRO", "schema": unions})
+	cancelled := `{"n":{"long":1},"note":"a","ev":{"Cancelled":{"id":2}}}`
+	b.confirm(map[string]any{"kind": "produce", "topic": "orders", "key": none, "value": formData{"schema", cancelled}})
+	var stored browse.Row
+	b.call("GET", "record?topic=orders&partition=0&offset=3", nil, &stored)
+	edited := b.preview(map[string]any{"kind": "produce", "topic": "orders", "key": none, "value": formData{"schema", strings.Replace(stored.Value.Text, `"a"`, `"b"`, 1)}})
+	if got := edited.Effects[2].After; !strings.HasSuffix(got, strings.Replace(cancelled, `"a"`, `"b"`, 1)) {
+		t.Errorf("an edited copy is previewed as %s, want the original's branches", got)
+	}
+
 	b.confirm(map[string]any{"kind": "delete subject", "subject": "orders-value"})
 	var subjects list[string]
 	b.call("GET", "subjects?search=VALUE", nil, &subjects)

@@ -8,7 +8,8 @@
 // also as the user.
 //
 // A change takes two steps. The preview describes its effects and validates it as far as the
-// cluster can. The confirmation then applies exactly what was previewed.
+// cluster can. The confirmation then applies exactly what was previewed, unless the state that
+// the preview showed has changed.
 //
 // The console does not run in simulations.
 package console

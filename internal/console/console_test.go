@@ -263,7 +263,7 @@ func (b *browser) confirm(params map[string]any) change {
 	b.t.Helper()
 	var shown change
 	b.call("POST", "preview", params, &shown)
-	b.call("POST", "apply", map[string]string{"id": shown.ID}, nil)
+	b.call("POST", "apply", map[string]string{"id": shown.ID, "topic": shown.Topic}, nil)
 	return shown
 }
 
@@ -300,9 +300,9 @@ func TestChangesApplyOnlyAfterConfirmation(t *testing.T) {
 	}
 
 	preview := admin.confirm(map[string]any{"kind": "set topic", "name": "orders", "settings": map[string]any{"retention.ms": nil, "cleanup.policy": "compact"}})
-	admin.expectRejected(409, "only compacted", map[string]any{"kind": "delete records", "name": "orders"})
+	admin.expectRejected(409, "only compacted", map[string]any{"kind": "delete records", "name": "orders", "all": true})
 	admin.confirm(map[string]any{"kind": "set topic", "name": "orders", "settings": map[string]any{"cleanup.policy": "delete"}})
-	if preview.Effects[0] != (effect{"cleanup.policy", "delete", "compact"}) || preview.Effects[1] != (effect{"retention.ms", "1000000", "the default"}) {
+	if preview.Effects[0] != (effect{"cleanup.policy", "delete", "compact"}) || preview.Effects[1] != (effect{"retention.ms", "1000000 (16 minutes 40 seconds)", "the default"}) {
 		t.Errorf("effects = %+v, want cleanup.policy changed and retention.ms reset", preview.Effects)
 	}
 	admin.confirm(map[string]any{"kind": "add partitions", "name": "orders", "partitions": 3})
@@ -330,12 +330,12 @@ func TestChangesApplyOnlyAfterConfirmation(t *testing.T) {
 	admin.expectRejected(409, "no record to skip", map[string]any{"kind": "set offsets", "group": "billing", "topic": "orders", "partitions": []int{2}, "to": "skip"})
 	admin.confirm(map[string]any{"kind": "delete group", "group": "billing"})
 
-	preview = admin.confirm(map[string]any{"kind": "delete records", "name": "orders"})
+	preview = admin.confirm(map[string]any{"kind": "delete records", "name": "orders", "all": true})
 	if len(preview.Effects) != 2 || preview.Effects[0].After != "starts at offset 5: 5 records deleted" || !preview.Destroys {
 		t.Errorf("preview = %+v, want a destructive change that deletes 5 records in each of 2 partitions", preview)
 	}
 	for _, refused := range []map[string]any{
-		{"kind": "delete topic", "name": "orders"}, {"kind": "create topic", "name": "x", "partitions": 1, "replicas": 1}, {"kind": "delete records", "name": "orders"},
+		{"kind": "delete topic", "name": "orders"}, {"kind": "create topic", "name": "x", "partitions": 1, "replicas": 1}, {"kind": "delete records", "name": "orders", "all": true},
 		{"kind": "produce", "topic": "orders", "key": formData{"null", ""}, "value": formData{"null", ""}}, {"kind": "set offsets", "group": "billing", "topic": "orders", "to": "latest"},
 	} {
 		bob.expectRejected(403, "", refused)

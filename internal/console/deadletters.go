@@ -13,6 +13,7 @@ import (
 
 	"odradek/internal/admin/browse"
 	"odradek/internal/admin/deadletters"
+	"odradek/internal/admin/serde"
 )
 
 // receiptsMax limits the memory with which a request recognizes letters that were already sent.
@@ -41,7 +42,7 @@ type letterPage struct {
 
 // listLetters returns the dead letters from a partition and offset onward.
 func listLetters(c *call) (any, error) {
-	page, view, errFull := letterPage{Rows: []deadletters.Row{}}, c.view(lineMax, false), errors.New("the page is full")
+	page, view, errFull := letterPage{Rows: []deadletters.Row{}}, c.view(lineMax, false, serde.Readable), errors.New("the page is full")
 	err := c.withLetters(c.text("topic"), func(q *deadletters.Queue) (err error) {
 		if q.WithSent = c.text("sent") != ""; c.text("search") != "" {
 			if q.Matches, err = (browse.Filter{Text: c.text("search")}).Matcher(view); err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"odradek/internal/admin/browse"
+	"odradek/internal/admin/serde"
 )
 
 // exportsMax is how many exports the process serves at a time.
@@ -30,7 +31,7 @@ func exportRecords(c *call) (any, error) {
 	if params.From == "live" {
 		return nil, httpError(http.StatusBadRequest, "A live search has no end, and can't be exported.")
 	}
-	view := c.view(lineMax, false)
+	view := c.view(lineMax, false, serde.Readable)
 	matches, err := params.Filter.Matcher(view)
 	if err != nil {
 		return nil, httpError(http.StatusBadRequest, err.Error())

@@ -163,7 +163,7 @@ func setOffsets(c *call) (*change, error) {
 		Group, Topic string
 		Partitions   []int32
 		To           string // earliest, latest, offset, time, shift or skip
-		Offset       int64  // with shift, the number of offsets
+		Offset       *int64 // with shift, the number of offsets
 		TimeMs       int64  `json:"time"`
 	}](c)
 	if err != nil {
@@ -171,6 +171,9 @@ func setOffsets(c *call) (*change, error) {
 	}
 	if params.Topic == "" && len(params.Partitions) > 0 {
 		return nil, httpError(http.StatusBadRequest, "Name the topic that the partition belongs to.")
+	}
+	if (params.To == "offset" || params.To == "shift") && params.Offset == nil {
+		return nil, httpError(http.StatusBadRequest, "Enter a number.")
 	}
 	if params.To == "skip" && len(params.Partitions) == 0 {
 		return nil, httpError(http.StatusBadRequest, "Name the partition in which to skip a record.")
@@ -201,9 +204,9 @@ func setOffsets(c *call) (*change, error) {
 	if len(wanted) == 0 {
 		return nil, httpError(http.StatusConflict, "The group has no offsets. Name a topic to set them for.")
 	}
-	timestamp := time.Time{}
+	title, timestamp := "Set offsets of group "+g.Group, time.Time{}
 	if params.To == "time" {
-		timestamp = time.UnixMilli(params.TimeMs)
+		title, timestamp = title+" to "+timeText(params.TimeMs), time.UnixMilli(max(params.TimeMs, 0))
 	}
 	var skipWarnings []string
 	next, err := groups.Next(c.Context(), c.client, committed, wanted, timestamp, func(p groups.Place) (int64, error) {
@@ -213,12 +216,12 @@ func setOffsets(c *call) (*change, error) {
 		case "latest", "time":
 			return p.At, nil
 		case "offset":
-			return params.Offset, nil
+			return *params.Offset, nil
 		case "shift":
 			if p.Committed < 0 {
 				return 0, httpError(http.StatusConflict, "The group has no offset to shift in this partition.")
 			}
-			return p.Committed + params.Offset, nil
+			return p.Committed + *params.Offset, nil
 		case "skip":
 			after, err := skip.Offset(c.Context(), c.client, p)
 			if warning := skip.Warning(p, after); warning != "" {
@@ -234,10 +237,13 @@ func setOffsets(c *call) (*change, error) {
 	if err != nil {
 		return nil, err
 	}
-	planned := &change{Title: "Set offsets of group " + g.Group, Confirm: "Set offsets", apply: func(c *call) error { return groups.Commit(c.Context(), c.client, g, next) }}
+	planned := &change{Title: title, Confirm: "Set offsets", apply: func(c *call) error { return groups.Commit(c.Context(), c.client, g, next) }}
 	planned.Effects, planned.Warnings = offsetEffects(committed, next, params.To == "skip")
 	planned.Warnings = append(planned.Warnings, skipWarnings...)
-	if params.To == "skip" || params.To == "shift" && params.Offset > 0 {
+	for _, each := range planned.Effects {
+		planned.basis += each.What + each.Before + "\n" // the targets stay as previewed, although the topics grow
+	}
+	if params.To == "skip" || params.To == "shift" && *params.Offset > 0 {
 		g.KeepFinished(committed, next)
 	}
 	for _, warning := range g.RedeliveryWarnings(committed, next) {
@@ -295,7 +301,7 @@ func deleteGroup(c *call) (*change, error) {
 		return nil, err
 	}
 	planned := &change{Title: "Delete group " + g.Group, Confirm: "Delete", Destroys: true, Warnings: []string{"If its consumers return, they start according to auto.offset.reset."}}
-	planned.Undo = undoHint(c, "This restores its offsets: odradek undo --group "+quote.Shell(g.Group))
+	planned.Undo = undoHint(c, "This restores its offsets: odradek undo --group "+quote.Shell(g.Group)+" --execute")
 	for _, o := range committed.Sorted() {
 		planned.Effects = append(planned.Effects, effect{What: fmt.Sprintf("%s, partition %d", o.Topic, o.Partition), Before: fmt.Sprintf("offset %d", o.At)})
 	}

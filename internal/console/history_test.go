@@ -39,7 +39,7 @@ func TestHistoryAndUndoRespectACLs(t *testing.T) {
 	var planned change
 	operator := visit().logIn("admin")
 	operator.call("POST", "preview", map[string]string{"kind": "delete topic", "name": "seen"}, &planned)
-	operator.call("POST", "apply", map[string]string{"id": planned.ID}, new(struct{}))
+	operator.call("POST", "apply", map[string]string{"id": planned.ID, "topic": "seen"}, new(struct{}))
 
 	var page list[historyRow]
 	visit().logIn("bob").call("GET", "history", nil, &page)

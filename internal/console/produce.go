@@ -63,7 +63,7 @@ func (w formData) serialize(c *call, r *kgo.Record, part serde.Part, message str
 	if c.schemas == nil {
 		return errNoRegistry
 	}
-	encoder, err := c.schemas.serde().Encoder(c.Context(), part, serde.Selection{Subject: part.Subject(r.Topic), Message: message})
+	encoder, err := c.schemas.serde().WithStyle(serde.Editable).Encoder(c.Context(), part, serde.Selection{Subject: part.Subject(r.Topic), Message: message})
 	if err == nil {
 		err = encoder.Encode(c.Context(), r)
 	}
@@ -182,32 +182,34 @@ func produceRecord(c *call) (*change, error) {
 		if r.Partition = *params.Partition; r.Partition < 0 || int(r.Partition) >= n {
 			return nil, httpError(http.StatusBadRequest, fmt.Sprintf("The topic has no partition %d.", r.Partition))
 		}
-	case r.Key != nil && params.Key.Kind == "original": // Its producer may hash keys differently.
+	case params.Key.Kind == "original": // Its producer may hash keys differently.
 		r.Partition, reason = params.Original.Partition, ", like the original"
 	case r.Key != nil: // This matches the default partitioner of Kafka's clients.
 		r.Partition, reason = int32(kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic).Partition(r, n)), ", by the key"
 	default:
 		r.Partition, reason = rand.Int32N(int32(n)), ", at random"
 	}
-	view := browse.View{Length: lineMax}
-	text := func(data []byte) string {
-		shown := view.Text(data)
-		if data == nil {
+	view := c.view(lineMax, false, serde.Editable)
+	text := func(shown browse.Text) string {
+		if shown.Kind == "null" {
 			return "null"
 		}
-		return fmt.Sprintf("%s: %s", english.Plural(len(data), "byte", ""), shown.Text)
+		if shown.Cut {
+			shown.Text += "…"
+		}
+		return fmt.Sprintf("%s: %s", english.Plural(shown.Bytes, "byte", ""), shown.Text)
 	}
 	limit, size := recordsize.LimitOf(c.Context(), c.client, t.Topic), recordsize.Of(r)
 	planned := &change{
-		Title: "Produce a record to topic " + t.Topic, Confirm: "Produce", bytes: size,
-		Effects: []effect{{What: "Partition", After: fmt.Sprint(r.Partition) + reason}, {What: "Key", After: text(r.Key)}, {What: "Value", After: text(r.Value)}},
+		Title: "Produce a record to topic " + t.Topic, Confirm: "Produce", bytes: size, basis: fmt.Sprint(t.ID, n),
+		Effects: []effect{{What: "Partition", After: fmt.Sprint(r.Partition) + reason}, {What: "Key", After: text(view.Part(r, serde.Key))}, {What: "Value", After: text(view.Part(r, serde.Value))}},
 		apply:   func(c *call) error { return produceUnlimited(c, r, limit) },
 	}
 	if limit.ExceededBy(size) {
 		planned.Warnings = []string{"Before compression, " + limit.Explain(size) + ". It is rejected unless compression makes it fit."}
 	}
 	for _, h := range r.Headers {
-		planned.Effects = append(planned.Effects, effect{What: "Header " + h.Key, After: text(h.Value)})
+		planned.Effects = append(planned.Effects, effect{What: "Header " + h.Key, After: text(view.Text(h.Value))})
 	}
 	return planned, nil
 }

@@ -82,10 +82,10 @@ type line struct {
 }
 
 // view returns a View that decodes records with the schemas that the user may read.
-func (c *call) view(length int, long bool) browse.View {
+func (c *call) view(length int, long bool, style serde.Style) browse.View {
 	v := browse.View{Length: length, Long: long}
 	if c.schemas != nil {
-		codec := c.schemas.serde()
+		codec := c.schemas.serde().WithStyle(style)
 		v.Schemas = func(r *kgo.Record, part serde.Part) (serde.Decoded, error) { return codec.Decode(c.Context(), r, part) }
 	}
 	return v
@@ -98,7 +98,7 @@ func searchRecords(c *call) (any, error) {
 	if err := c.decode(&params); err != nil {
 		return nil, err
 	}
-	s, err := browse.NewSearch(params.Filter, c.view(lineMax, false))
+	s, err := browse.NewSearch(params.Filter, c.view(lineMax, false, serde.Readable))
 	if err != nil {
 		return nil, httpError(http.StatusBadRequest, err.Error())
 	}
@@ -206,7 +206,7 @@ func getRecord(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.view(textMax, true).Row(r), nil
+	return c.view(textMax, true, serde.Editable).Row(r), nil
 }
 
 // downloadData sends the raw bytes of a record's key or value.

@@ -36,9 +36,6 @@ func TestCopyAndExportPreserveRecords(t *testing.T) {
 			"kind": "produce", "topic": "t", "key": formData{Kind: "original"}, "value": formData{Kind: "original"}, "headers": make([][2]string, len(unedited)),
 			"original": map[string]any{"partition": want.Partition, "offset": want.Offset, "headers": unedited},
 		}
-		if want.Key == nil {
-			form["partition"] = want.Partition
-		}
 		b.confirm(form)
 		_, file := b.do("GET", exportPath(t, search{Topic: "t", Partitions: []int32{want.Partition}, From: "offset", Offset: want.Offset}), "")
 		first, second, _ := strings.Cut(file, "\n")

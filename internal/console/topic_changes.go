@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
+	"odradek/broker/metadata"
 	"odradek/internal/admin/retention"
 	"odradek/internal/admin/topicinfo"
 	"odradek/internal/mirror"
@@ -30,6 +32,14 @@ func brokerError(err error, message string) error {
 		return err
 	}
 	return httpError(p.status, message)
+}
+
+// settingText formats a topic's setting, with a duration also in words.
+func settingText(key, value string) string {
+	if ms, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64); err == nil && ms >= 0 && ms < config.NeverMs && strings.HasSuffix(key, ".ms") {
+		return value + " (" + retention.Duration(ms) + ")"
+	}
+	return valueText(&value)
 }
 
 func createTopic(c *call) (*change, error) {
@@ -70,7 +80,7 @@ func createTopic(c *call) (*change, error) {
 	planned.Effects = append(planned.Effects, effect{What: "Partitions", After: number(int64(params.Partitions))}, effect{What: "Replication factor", After: number(int64(params.Replicas))})
 	for _, key := range slices.Sorted(maps.Keys(params.Settings)) {
 		value := params.Settings[key]
-		planned.Effects = append(planned.Effects, effect{What: key, After: valueText(&value)})
+		planned.Effects = append(planned.Effects, effect{What: key, After: settingText(key, value)})
 	}
 	return planned, nil
 }
@@ -95,9 +105,16 @@ func deleteTopic(c *call) (*change, error) {
 	if err := c.countRecords(rows); err != nil {
 		return nil, err
 	}
+	var warnings []string
+	if t.Topic == metadata.SchemasTopic {
+		warnings = append(warnings, "The schema registry stores all schemas in this topic. Without them, records that have a schema can't be decoded.")
+	} else if rows[0].Internal {
+		warnings = append(warnings, "This topic is internal: it holds the state of one of the cluster's services.")
+	}
 	return &change{
-		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true,
-		Undo:    undoHint(c, "While the cluster keeps the topic, by default for an hour, this restores it: odradek undo --replace --topic "+t.Topic),
+		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true, Topic: t.Topic, Warnings: warnings,
+		basis:   fmt.Sprint(t.ID, len(t.Partitions), rows[0].Records > 0), // a topic in use keeps growing
+		Undo:    undoHint(c, "While the cluster keeps the topic, by default for an hour, this restores it: odradek undo --replace --topic "+t.Topic+" --execute"),
 		Effects: []effect{{What: "Partitions", Before: english.Plural(len(t.Partitions), "partition", "")}, {What: "Records", Before: english.Plural(int(max(rows[0].Records, 0)), "record", "")}},
 		apply: func(c *call) error {
 			responses, err := c.admin.DeleteTopics(c.Context(), t.Topic)
@@ -118,6 +135,10 @@ func setTopic(c *call) (*change, error) {
 	if err != nil {
 		return nil, err
 	}
+	t, err := c.authorizedTopic(params.Name, kmsg.ACLOperationAlterConfigs)
+	if err != nil {
+		return nil, err
+	}
 	current, err := c.settings(kmsg.ConfigResourceTypeTopic, params.Name)
 	if err != nil {
 		return nil, err
@@ -128,13 +149,13 @@ func setTopic(c *call) (*change, error) {
 		value, each := params.Settings[key], effect{What: key}
 		for _, s := range current {
 			if s.Key == key {
-				each.Before = valueText(&s.Value)
+				each.Before = settingText(key, s.Value)
 			}
 		}
 		if value == nil {
 			alter, each.After = append(alter, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key}), "the default"
 		} else {
-			alter, each.After = append(alter, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}), valueText(value)
+			alter, each.After = append(alter, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}), settingText(key, *value)
 		}
 		planned.Effects = append(planned.Effects, each)
 	}
@@ -146,7 +167,10 @@ func setTopic(c *call) (*change, error) {
 	} else if warning != "" {
 		planned.Warnings = append(planned.Warnings, warning)
 	}
-	planned.Warnings = append(planned.Warnings, retention.Preview(c.Context(), c.client, kmsg.ConfigResourceTypeTopic, params.Name, params.Settings)...)
+	if deletions := retention.Preview(c.Context(), c.client, kmsg.ConfigResourceTypeTopic, params.Name, params.Settings); len(deletions) > 0 {
+		planned.Warnings, planned.Destroys, planned.Topic = append(planned.Warnings, deletions...), true, t.Topic
+	}
+	planned.basis = fmt.Sprint(t.ID, planned.Effects)
 	planned.apply = func(c *call) error {
 		return firstConfigError(c.admin.AlterTopicConfigs(c.Context(), alter, params.Name))
 	}
@@ -201,7 +225,8 @@ func addPartitions(c *call) (*change, error) {
 func deleteRecords(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		Name   string
-		TimeMs int64 `json:"time"` // 0: all records
+		TimeMs int64 `json:"time"`
+		All    bool  // replaces TimeMs
 	}](c)
 	if err != nil {
 		return nil, err
@@ -224,13 +249,17 @@ func deleteRecords(c *call) (*change, error) {
 		return nil, err
 	}
 	before, err := c.admin.ListEndOffsets(c.Context(), t.Topic)
-	if err == nil && params.TimeMs > 0 {
-		before, err = c.admin.ListOffsetsAfterMilli(c.Context(), params.TimeMs, t.Topic)
+	title := "Delete all records of topic " + t.Topic
+	if err == nil && !params.All {
+		// Negative timestamps have special meanings in the protocol.
+		before, err = c.admin.ListOffsetsAfterMilli(c.Context(), max(params.TimeMs, 0), t.Topic)
+		title = "Delete the records of topic " + t.Topic + " before " + timeText(params.TimeMs)
 	}
 	if err != nil {
 		return nil, err
 	}
-	planned := &change{Title: "Delete records of topic " + t.Topic, Confirm: "Delete", Destroys: true}
+	// Newer records don't outdate the preview, because only the offsets that it shows are deleted.
+	planned := &change{Title: title, Confirm: "Delete", Destroys: true, Topic: t.Topic, basis: fmt.Sprint(t.ID)}
 	offsets := kadm.Offsets{}
 	for _, p := range t.Partitions.Sorted() {
 		start, known := starts.Lookup(t.Topic, p.Partition)
@@ -246,7 +275,7 @@ func deleteRecords(c *call) (*change, error) {
 			})
 		}
 	}
-	if len(offsets) == 0 {
+	if len(offsets) == 0 || !params.All && params.TimeMs <= 0 {
 		return nil, httpError(http.StatusConflict, "There are no records to delete.")
 	}
 	planned.apply = func(c *call) error {

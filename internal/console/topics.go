@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/internal/admin/operate"
+	"odradek/internal/admin/topicinfo"
 )
 
 // topicRow is a row of the topic list. Unknown numbers are -1.
@@ -47,7 +48,7 @@ func listTopics(c *call) (any, error) {
 	search, internal := strings.ToLower(c.text("search")), c.text("internal") != ""
 	rows := []topicRow{}
 	for _, t := range found.Topics.Sorted() {
-		if t.Err == nil && (internal || !t.IsInternal) && strings.Contains(strings.ToLower(t.Topic), search) {
+		if t.Err == nil && (internal || !topicinfo.IsInternal(t.Topic, t.IsInternal)) && strings.Contains(strings.ToLower(t.Topic), search) {
 			rows = append(rows, rowOf(t, sizes))
 		}
 	}
@@ -58,7 +59,7 @@ func listTopics(c *call) (any, error) {
 }
 
 func rowOf(t kadm.TopicDetail, sizes map[string]map[int32]operate.PartitionSize) topicRow {
-	row := topicRow{Name: t.Topic, Internal: t.IsInternal, Partitions: len(t.Partitions), Bytes: -1, Records: -1, End: -1}
+	row := topicRow{Name: t.Topic, Internal: topicinfo.IsInternal(t.Topic, t.IsInternal), Partitions: len(t.Partitions), Bytes: -1, Records: -1, End: -1}
 	for index, p := range t.Partitions {
 		if index == 0 {
 			row.Replicas = len(p.Replicas)

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/base/clamp"
 	"odradek/broker/config"
 	"odradek/broker/protocol/paging"
 	"odradek/broker/protocol/tiersize"
@@ -127,7 +126,7 @@ func (t topic) explain(ctx context.Context, key string, old, next config.Topic) 
 	case next.Compact && !old.Compact:
 		return fmt.Sprintf("Compaction deletes all but the last record of each key in topic %s.", t.name)
 	case key == "retention.ms":
-		subject = fmt.Sprint("A retention of ", clamp.Duration(next.RetentionMs, time.Millisecond))
+		subject = "A retention of " + Duration(next.RetentionMs)
 	}
 	deleted, total, err := t.count(ctx, old, next)
 	switch {

@@ -131,7 +131,7 @@ func (d *avroDecoder) integer(t *avroType) {
 	if t.kind == "int" && n != int64(int32(n)) {
 		d.fail(fmt.Errorf("%d is out of range for int", n))
 	}
-	if d.style == Readable {
+	if d.style != Standard {
 		if out, ok := t.logical.appendTime(d.out, n); ok {
 			d.out = out
 			return
@@ -166,7 +166,7 @@ func (d *avroDecoder) text(b []byte) {
 
 // binary writes bytes as their logical type, or as a string with one code point for each byte.
 func (d *avroDecoder) binary(t *avroType, b []byte) {
-	if d.style == Readable && d.err == nil {
+	if d.style != Standard && d.err == nil {
 		if out, ok := t.logical.appendBinary(d.out, b); ok {
 			d.out = out
 			return
@@ -190,7 +190,8 @@ func (d *avroDecoder) union(t *avroType, depth int) {
 		return
 	}
 	branch := t.branches[i]
-	if d.style == Readable || branch.kind == "null" {
+	isOptional := len(t.branches) == 1 || len(t.branches) == 2 && t.branches[1-i].kind == "null"
+	if d.style == Readable || d.style == Editable && isOptional || branch.kind == "null" {
 		d.value(branch, depth)
 		return
 	}

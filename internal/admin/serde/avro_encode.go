@@ -223,7 +223,7 @@ func bytesOf(text string) ([]byte, bool) {
 }
 
 // union encodes a union value, given either as a bare value or as {"type": value}. If the JSON is
-// valid in both forms, the Standard style prefers the second and the Readable style the first.
+// valid in both forms, the Readable style prefers the first, and the others the second.
 func (e *avroEncoder) union(t *avroType, value any, depth int) error {
 	type candidate struct {
 		branch int
@@ -244,7 +244,7 @@ func (e *avroEncoder) union(t *avroType, value any, depth int) error {
 	named := -1
 	if members, _ := value.(map[string]any); len(members) == 1 && !e.inDefault {
 		for name, inner := range members {
-			if named = t.branchNamed(name); named >= 0 && e.style == Standard {
+			if named = t.branchNamed(name); named >= 0 && e.style != Readable {
 				candidates = slices.Insert(candidates, 0, candidate{named, inner})
 			} else if named >= 0 {
 				candidates = append(candidates, candidate{named, inner})

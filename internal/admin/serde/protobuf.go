@@ -140,7 +140,7 @@ func (p *protobufFile) decode(f frame, style Style, limit int) (text []byte, nam
 	if err != nil {
 		return nil, "", err
 	}
-	if text, err = (protojson.MarshalOptions{Resolver: p.types, AllowPartial: true, EmitDefaultValues: true, UseProtoNames: style == Readable}).Marshal(message); err != nil {
+	if text, err = (protojson.MarshalOptions{Resolver: p.types, AllowPartial: true, EmitDefaultValues: true, UseProtoNames: style != Standard}).Marshal(message); err != nil {
 		return nil, "", err
 	}
 	var compact bytes.Buffer // protojson adds spaces at random

@@ -34,6 +34,9 @@ const (
 	// Standard is the JSON encoding of the Avro and Protobuf specifications, which Confluent's
 	// console tools use.
 	Standard
+	// Editable is like Readable, but names the branch of each Avro union that has several besides null.
+	// Encoding the text again therefore selects the same branches.
+	Editable
 )
 
 // Codec converts records with the schemas that one user can read. It is safe for concurrent use.
@@ -49,6 +52,12 @@ var lastCodecID atomic.Uint64
 // NewCodec returns a Codec that reaches its registry through send, and uses the resources of pool.
 func NewCodec(send Transport, pool *Pool, style Style) *Codec {
 	return &Codec{id: lastCodecID.Add(1), registry: registry{send}, pool: pool, style: style}
+}
+
+// WithStyle returns a Codec for the same user, which shares the cached schemas.
+func (c Codec) WithStyle(style Style) *Codec {
+	c.style = style
+	return &c
 }
 
 // Decoded is a key or value as JSON.

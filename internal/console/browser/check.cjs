@@ -198,8 +198,10 @@ async function useChanges(page) {
   await go(page, "#/topics", "wide");
   await page.click("text=Create topic");
   await page.fill("dialog input >> nth=0", "made-here");
-  await page.click("dialog >> text=Show what will change");
+  await page.keyboard.press("Enter");
   await page.getByText("Create topic made-here").waitFor();
+  await page.locator("dialog button.primary:enabled").waitFor();
+  await page.keyboard.press("Enter"); // A second Enter confirms nothing.
   await page.click("dialog >> text=Cancel");
   await page.reload();
   await page.getByText("wide").waitFor();
@@ -210,6 +212,9 @@ async function useChanges(page) {
   await page.locator("tbody").getByText("made-here").waitFor();
   await go(page, "#/topics/made-here/settings", "retention.ms");
   await page.click("text=Delete topic");
+  await page.getByLabel("type the topic's name").fill("made");
+  await page.keyboard.press("Enter");
+  await page.getByLabel("type the topic's name").fill("made-here");
   await page.click("dialog >> button:text-is('Delete')");
   await page.locator("tbody").getByText("orders").waitFor();
   await go(page, "#/groups", "billing");

@@ -1,7 +1,7 @@
 // A change goes through a form, a preview and a confirmation. Only the last step modifies anything.
 
 import {post} from "./api.js";
-import {busy, showError, fill, h} from "./dom.js";
+import {busy, showError, field, fill, h} from "./dom.js";
 
 // change opens the dialog for a change:
 //   title    the heading of the form
@@ -16,23 +16,29 @@ export function change({title, fields, request, done, again = false}) {
   let made = "";
 
   const form = () => {
-    fill(dialog, h("form", {onsubmit: busy(problem, preview)}, h("h2", title), problem, made && h("p.made", {role: "status"}, made), fields,
+    fill(dialog, h("form", {onsubmit: busy(problem, preview)}, h("h2", title), made && h("p.made", {role: "status"}, made), fields, problem,
       h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), h("button.primary", "Show what will change"))));
     dialog.querySelector("input, select, textarea")?.focus();
   };
 
   async function preview() {
     const plan = await post("preview", request());
-    const confirm = h(plan.destroys ? "button.danger" : "button.primary", plan.confirm);
-    fill(dialog, h("form", {onsubmit: busy(problem, async () => {
-      await post("apply", {id: plan.id});
+    const heading = h("h2", {tabindex: "-1"}, plan.title);
+    const {confirm, typed} = confirmation(plan);
+    const apply = async () => {
+      await post("apply", {id: plan.id, topic: typed?.value.trim()});
       made = `Done: ${plan.title}.`;
       if (again) form();
       else close();
       done?.();
-    })}, h("h2", plan.title), problem, effectsTable(plan.effects), plan.warnings?.map(text => h("p.warning", text)), plan.destroys && h("p.warning", plan.undo ?? "This can't be undone."),
-    h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), fields && h("button", {type: "button", onclick: form}, "Back"), confirm)));
-    confirm.focus();
+    };
+    const back = h("button", {type: "button", onclick: fields ? form : busy(problem, preview)}, fields ? "Back" : "Preview again");
+    fill(dialog, h("form", {onsubmit: busy(problem, apply)},
+      heading, effectsTable(plan.effects), plan.warnings?.map(text => h("p.warning", text)),
+      plan.destroys && h("p.warning", plan.undo ?? "This can't be undone."),
+      typed && field(`To confirm, type the topic's name: ${plan.topic}`, typed), problem,
+      h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), back, confirm)));
+    (typed ?? heading).focus(); // Never the button, which a second Enter would press.
   }
 
   document.body.append(dialog);
@@ -43,6 +49,26 @@ export function change({title, fields, request, done, again = false}) {
     showError(problem, e);
     fill(dialog, h("h2", title), problem, h("div.buttons", h("button", {type: "button", onclick: close}, "Close")));
   });
+}
+
+// armingMs outlasts a double-click, whose second click could otherwise hit the confirmation.
+const armingMs = 600;
+
+/**
+ * confirmation returns the button that applies a preview, and the input for a topic's name if the change needs one.
+ * @param {{confirm: string, destroys?: boolean, topic?: string}} plan
+ * @returns {{confirm: HTMLButtonElement, typed: HTMLInputElement | undefined}}
+ */
+function confirmation(plan) {
+  let armed = false;
+  const update = () => { confirm.disabled = !armed || typed !== undefined && typed.value.trim() !== plan.topic; };
+  const confirm = h(plan.destroys ? "button.danger" : "button.primary", {disabled: true}, plan.confirm);
+  const typed = plan.topic ? h("input", {autocomplete: "off", spellcheck: "false", oninput: update}) : undefined;
+  setTimeout(() => {
+    armed = true;
+    update();
+  }, armingMs);
+  return {confirm, typed};
 }
 
 function effectsTable(effects) {

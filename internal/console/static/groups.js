@@ -98,6 +98,6 @@ function setOffsets(group, done, row) {
   adapt();
   return {
     title: `Set offsets of group ${group}`, done, fields: [field("Topic", topic), field("Partition", partition), field("Resume at", to), offsetField, momentField],
-    request: () => ({kind: "set offsets", group, topic: topic.value.trim(), partitions: partition.value === "" ? [] : [Number(partition.value)], to: to.value, offset: Number(offset.value), time: to.value === "time" ? fromInput(moment) : 0}),
+    request: () => ({kind: "set offsets", group, topic: topic.value.trim(), partitions: partition.value === "" ? [] : [Number(partition.value)], to: to.value, offset: offset.value === "" ? null : Number(offset.value), time: to.value === "time" ? fromInput(moment) : 0}),
   };
 }

@@ -133,7 +133,7 @@ export function showMoves(place, _, signal) {
     list.hidden = total === 0;
     fill(rows, moves.map(m => h("tr", h("th", {scope: "row"}, h("bdi", m.topic)), h("td.number", String(m.partition)), h("td", ids(m.to)), h("td.wide", ids(m.adding)), h("td.wide", ids(m.removing)),
       h("td", m.bytes > 0 ? [h("progress", {max: m.bytes, value: m.copied}), ` ${bytes(m.copied)} of ${bytes(m.bytes)}`] : "–"),
-      h("td.tool", changeButton("Cancel", {title: "Cancel the move", request: () => ({kind: "move partition", topic: m.topic, partition: m.partition, replicas: []}), done: refresh})))));
+      h("td.tool", changeButton("Cancel", {title: "Cancel the move", request: () => ({kind: "move partition", topic: m.topic, partition: m.partition, cancel: true}), done: refresh})))));
   };
   const list = h("table.plain", {hidden: true}, h("thead", h("tr", h("th", "Topic"), h("th.number", "Partition"), h("th", "To nodes"), h("th.wide", "Added"), h("th.wide", "Removed"), h("th", "Copied"), h("th", ""))), rows);
   const fail = e => { if (e.name !== "AbortError") showError(problem, e); };

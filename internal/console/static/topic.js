@@ -93,6 +93,6 @@ function deleteRecords(topic, done) {
   const which = choice({onchange: () => { momentField.hidden = which.value === "all"; }}, [["older", "before a time"], ["all", "all"]]);
   return {
     title: `Delete records of ${topic.name}`, done, fields: [field("Records", which), momentField],
-    request: () => ({kind: "delete records", name: topic.name, time: which.value === "all" ? 0 : fromInput(moment)}),
+    request: () => ({kind: "delete records", name: topic.name, ...(which.value === "all" ? {all: true} : {time: fromInput(moment)})}),
   };
 }

@@ -1,0 +1,46 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/config"
+)
+
+// errLocksOut rejects a change that takes the user's own access. Someone who keeps it must make that
+// change, so one administrator always remains.
+var errLocksOut = httpError(http.StatusConflict, "This would lock you out, and you may be the last administrator. Another administrator can make this change.")
+
+// locksOut reports whether a change of the ACLs may take the user's permission to change them again. The
+// user's groups are not known here, so a rule for any group counts as the user's.
+func (c *call) locksOut(before, after []rule) bool {
+	count := func(rules []rule, allow bool) (n int) {
+		for _, r := range rules {
+			isOwn := r.Principal == "User:"+c.User || r.Principal == "User:*" || !strings.HasPrefix(r.Principal, "User:")
+			if isOwn && r.Allow == allow && r.Resource == "cluster" && (r.Operation == "alter" || r.Operation == "all") {
+				n++
+			}
+		}
+		return n
+	}
+	// Without any rule for the cluster, allow.everyone.if.no.acl.found may be what admits the user.
+	forCluster := func(r rule) bool { return r.Resource == "cluster" }
+	wasAllowed := count(before, true) > 0 || !slices.ContainsFunc(before, forCluster) && slices.ContainsFunc(after, forCluster)
+	return (count(after, false) > count(before, false) || wasAllowed && count(after, true) == 0) && !c.isSuperUser()
+}
+
+// isSuperUser reports whether the user is known to be in super.users.
+func (c *call) isSuperUser() bool {
+	brokers, err := c.admin.ListBrokers(c.Context())
+	if err != nil || len(brokers) == 0 {
+		return false
+	}
+	settings, _ := c.settings(kmsg.ConfigResourceTypeBroker, fmt.Sprint(brokers[0].NodeID)) // a super user may read them
+	return slices.ContainsFunc(settings, func(s setting) bool {
+		return s.Key == "super.users" && slices.Contains(config.SplitPrincipals(s.Value), "User:"+c.User)
+	})
+}
