@@ -37,6 +37,9 @@ func (b *Broker) backupProblems() (found []problem.Problem) {
 	if err := b.backups.Status().Err; err != nil {
 		found = append(found, problem.Problem{Kind: problem.BackupFailed, Detail: oneLine(err)})
 	}
+	for _, detail := range b.backups.Shortcomings() {
+		found = append(found, problem.Problem{Kind: problem.BackupFailed, Detail: detail})
+	}
 	purges := b.backups.PurgeStatus()
 	for _, err := range purges.Failures {
 		found = append(found, problem.Problem{Kind: problem.PurgeFailed, Detail: oneLine(err)})

@@ -110,7 +110,7 @@ type Fallback struct {
 func (k *Key) Sensitive() bool { return k.Type == Password || k.hidden }
 
 var (
-	brokerIndex = index(ScopeBroker, append(tablesOf(new(Node).sections()), topicDefaultKeys, streamsKeys, replicationLimitKeys, balancingKeys, demotionKeys, newTopicKeys, deadLetterKeys, brokerNoteKeys, saslKeys, mechanismKeys, oauthKeys, loginKeys, initialKeys, providerKeys, sslKeys)...)
+	brokerIndex = index(ScopeBroker, append(tablesOf(new(Node).sections()), topicDefaultKeys, streamsKeys, replicationLimitKeys, balancingKeys, demotionKeys, newTopicKeys, backupScopeKeys, deadLetterKeys, brokerNoteKeys, saslKeys, mechanismKeys, oauthKeys, loginKeys, initialKeys, providerKeys, sslKeys)...)
 	topicIndex  = index(ScopeTopic, topicKeys, topicNoteKeys)
 	groupIndex  = index(ScopeGroup, consumerGroupKeys, shareGroupKeys, deadLetterGroupKeys, streamsGroupKeys)
 

@@ -144,7 +144,7 @@ func (c *Copy) detachments() (records []metadata.Record) {
 	topic := func(name string) metadata.ConfigResource {
 		return metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name}
 	}
-	for _, key := range []string{config.TierNewTopics, config.BackupSeries} {
+	for _, key := range []string{config.TierNewTopics, config.BackupAllTopics, config.BackupSeries} {
 		records = append(records, &metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceBroker}, Key: key, Remove: true})
 	}
 	for _, name := range c.TieredTopics {

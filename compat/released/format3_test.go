@@ -88,10 +88,10 @@ func TestDataOfReleasesCanBeVerifiedAndRestored(t *testing.T) {
 			if hasFirstSegment(source) {
 				t.Error("the first tiered segment is also local, so no test reads it from the store")
 			}
-			from := openStore(t, source)
+			from, untiered := openStore(t, source), []string{"*"}
 			series, err := backup.FindSeries(t.Context(), from)
 			testutil.Must(t, err)
-			verified, err := backup.Verify(t.Context(), from, backup.VerifyOptions{Series: series, Records: true})
+			verified, err := backup.Verify(t.Context(), from, backup.VerifyOptions{Series: series, Records: true, WithoutRecords: untiered})
 			if testutil.Must(t, err); len(verified.Problems) > 0 || verified.Backups == 0 || verified.Records != 600 {
 				t.Errorf("got %+v, want a backup, 600 records and no problems", verified)
 			}
@@ -102,7 +102,7 @@ func TestDataOfReleasesCanBeVerifiedAndRestored(t *testing.T) {
 			cl, err := client(address)
 			testutil.Must(t, err)
 			defer cl.Close()
-			plan, err := restore.NewPlan(t.Context(), from, cl, restore.Options{})
+			plan, err := restore.NewPlan(t.Context(), from, cl, restore.Options{WithoutRecords: untiered})
 			testutil.Must(t, err)
 			result, err := plan.Execute(t.Context(), restore.Target{Client: cl, Store: openStore(t, target)})
 			if testutil.Must(t, err); len(result.Failures) > 0 {

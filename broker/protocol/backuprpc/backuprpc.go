@@ -29,10 +29,12 @@ const (
 	Flush Operation = 4
 	// Suspects returns the partitions with corruption that only a broker may know of.
 	Suspects Operation = 5
+	// Written returns the high watermarks of partitions that a broker leads. Release 0.8.0 lacks it.
+	Written Operation = 6
 )
 
 // BetweenBrokers reports whether only brokers send the operation.
-func (o Operation) BetweenBrokers() bool { return o == Offsets || o == Flush || o == Suspects }
+func (o Operation) BetweenBrokers() bool { return Offsets <= o && o <= Written }
 
 // ErrUnsupported means that the broker has ignored a call.
 var ErrUnsupported = errors.New("the broker does not support backups: it is Kafka, or an older release of odradek")

@@ -41,6 +41,8 @@ type Backup struct {
 	IntervalMs int64 `json:"interval_ms,omitempty"`
 	// Gaps lists what could not be read when the backup was made, or did not fit.
 	Gaps []Gap `json:"gaps,omitempty"`
+	// HasWritten is false in the backups of 0.8.0 and earlier releases, which lack Partition.Written.
+	HasWritten bool `json:"has_written,omitempty"`
 
 	// Topics omits the coordinators' internal topics. Deleted topics follow the others.
 	Topics []Topic `json:"topics"`
@@ -87,6 +89,9 @@ type Topic struct {
 	Settings          map[string]string `json:"settings,omitempty"`
 	Partitions        []Partition       `json:"partitions"`
 	Offsets           []Offset          `json:"offsets,omitempty"`
+	// Excluded is set if the topic's records are not being uploaded, and config.BackupExcludeTopics
+	// allows that.
+	Excluded bool `json:"excluded,omitempty"`
 }
 
 // Deleted reports whether the topic had been deleted.
@@ -109,6 +114,8 @@ type Partition struct {
 	End         int64  `json:"end,omitempty"`
 	Bytes       int64  `json:"bytes,omitempty"`
 	Manifest    string `json:"manifest,omitempty"`
+	// Written is the high watermark just after the group offsets were read, or -1 if it is unknown.
+	Written int64 `json:"written,omitempty"`
 }
 
 // Offset is a consumer group's committed offset, or a share group's start offset.

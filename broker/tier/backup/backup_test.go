@@ -27,7 +27,7 @@ var golden = &Backup{
 	ClusterID: "cluster", Gaps: []Gap{{metadata.GroupTopic, 7, 1700000000000, "the partition has no leader", false}},
 	Topics: []Topic{{
 		ID: TopicID{1, 2}, Name: "orders", DeletedAtMs: 1700000001000, ReplicationFactor: 3, Settings: map[string]string{"retention.ms": "-1"},
-		Partitions: []Partition{{4, true, 9, 10, 20, 300, "name.manifest"}},
+		Partitions: []Partition{{4, true, 9, 10, 20, 300, "name.manifest", 0}},
 		Offsets:    []Offset{{"billing", true, 0, 15, 3, []byte{0xff}}},
 	}},
 	TopicDefaults: map[string]string{"cleanup.policy": "delete"},

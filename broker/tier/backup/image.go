@@ -18,6 +18,10 @@ func fromImage(img *metadata.Image, layers config.Layers, tiering config.Tiering
 	b := &Backup{ClusterID: img.ClusterID, TopicDefaults: topicDefaults(layers), NextProducerID: img.NextProducerID}
 	b.IntervalMs = tiering.BackupInterval.Milliseconds()
 	b.addTopics(img, tiering.DeletedTopicRetention)
+	excluded := layers.ExcludedFromBackups()
+	for i, t := range b.Topics {
+		b.Topics[i].Excluded = !t.uploads() && excluded.Match(t.Name)
+	}
 	b.addSettings(img)
 	for acl := range img.AllACLs() {
 		b.ACLs = append(b.ACLs, ACL{

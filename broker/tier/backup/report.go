@@ -1,6 +1,10 @@
 package backup
 
-import "odradek/broker/metadata"
+import (
+	"slices"
+
+	"odradek/broker/metadata"
+)
 
 const copyDisableKey = "remote.log.copy.disable"
 
@@ -16,6 +20,8 @@ type Report struct {
 	// topics that have remote.log.copy.disable.
 	NotTiered   []string `json:"not_tiered"`
 	NotUploaded []string `json:"not_uploaded"`
+	// Dispensable names those of both lists that are excluded, or have no records outside the store.
+	Dispensable []string `json:"dispensable"`
 	// Omitted names the secret settings that were left out.
 	Omitted []string `json:"omitted"`
 	// ReadBack confirms Options.ReadBack, which older releases ignore.
@@ -50,6 +56,23 @@ func (r *Report) Failures() int {
 	return n
 }
 
+// Lacking returns the topics whose records are not being uploaded, and are not Dispensable.
+func (r *Report) Lacking() []string {
+	dispensable := map[string]bool{}
+	for _, name := range r.Dispensable {
+		dispensable[name] = true
+	}
+	return slices.DeleteFunc(slices.Concat(r.NotTiered, r.NotUploaded), func(name string) bool { return dispensable[name] })
+}
+
+// Shortcomings describes what every backup will lack until the operator changes the configuration.
+func (r *Report) Shortcomings() (found []string) {
+	if lacking := r.Lacking(); len(lacking) > 0 {
+		found = append(found, DescribeLacking(lacking))
+	}
+	return found
+}
+
 // newReport describes b. before is the metadata from which the partitions to upload were chosen: a
 // topic whose uploads were enabled later is not covered.
 func newReport(series Series, b *Backup, before *metadata.Image, uploads map[partitionKey]uploadResult) *Report {
@@ -60,9 +83,13 @@ func newReport(series Series, b *Backup, before *metadata.Image, uploads map[par
 			earlier.Settings = before.TopicConfig(t.Name)
 		}
 		copyDisabled := t.Enabled(copyDisableKey) || earlier.Enabled(copyDisableKey)
-		switch {
-		case t.Deleted() || t.Name == metadata.SchemasTopic:
+		if t.Deleted() || t.Name == metadata.SchemasTopic {
 			continue
+		}
+		if (!t.uploads() || !earlier.uploads()) && (t.Excluded || !b.isBehind(&t)) {
+			r.Dispensable = append(r.Dispensable, t.Name)
+		}
+		switch {
 		case !t.Tiered() || !earlier.Tiered():
 			r.NotTiered = append(r.NotTiered, t.Name)
 			continue

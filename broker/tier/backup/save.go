@@ -38,16 +38,23 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	}
 
 	offsets := s.collectOffsets(ctx, img)
+	s.tierAllTopics(ctx)
+	// This image has every topic to which a group had written when its offsets were read.
+	before, err := s.currentImage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	written := s.collectWritten(ctx, before)
 	var uploads map[partitionKey]uploadResult
-	before := img
 	if !o.SkipUploads {
-		uploads = s.flushAll(ctx, img, o, pending)
+		uploads = s.flushAll(ctx, before, o, pending)
 	}
 	if img, err = s.currentImage(ctx); err != nil {
 		return nil, err
 	}
 	b := fromImage(img, s.cfg.Layers(img), s.cfg.Tiering)
 	offsets.addTo(b, previous)
+	b.addWritten(written, uploads)
 	s.addSchemas(ctx, b, previous)
 	content, err := b.encodeWithin(format.DocumentBytesMax, offsets.shards)
 	if err != nil {
@@ -70,6 +77,9 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	s.schedulePruning(series, names)
 	report := newReport(series, b, before, uploads)
 	report.ReadBack = o.ReadBack
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shortcomings = report.Shortcomings()
 	return report, nil
 }
 

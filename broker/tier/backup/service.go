@@ -80,12 +80,13 @@ type Service struct {
 	// versioningCheckedAt is only used by checkVersioning.
 	versioningCheckedAt time.Time
 
-	mu        sync.Mutex
-	runs      []*run // the latest requested backups, oldest first
-	status    Status
-	purgeErrs []error
-	pruneErr  error
-	versioned bool
+	mu           sync.Mutex
+	runs         []*run // the latest requested backups, oldest first
+	status       Status
+	shortcomings []string
+	purgeErrs    []error
+	pruneErr     error
+	versioned    bool
 }
 
 // Status describes a broker's periodic backups. It is zero while another broker makes them.
@@ -147,6 +148,17 @@ func (s *Service) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.status
+}
+
+// Shortcomings returns [Report.Shortcomings] of this broker's last backup, periodic or requested. It
+// returns nil while another broker makes the backups.
+func (s *Service) Shortcomings() []string {
+	if !s.isResponsible() {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.shortcomings
 }
 
 // PurgeStatus returns the state of the deletions.
@@ -276,6 +288,8 @@ func (s *Service) Handle(ctx context.Context, op backuprpc.Operation, body []byt
 		return serve(ctx, body, s.flushLocal)
 	case backuprpc.Suspects:
 		return serve(ctx, body, s.localSuspects)
+	case backuprpc.Written:
+		return serve(ctx, body, s.localWritten)
 	}
 	return nil, fmt.Errorf("unknown backup operation %d: %w", op, kerr.UnsupportedVersion)
 }

@@ -180,7 +180,7 @@ func TestCallsNeedPermissions(t *testing.T) {
 		wantAllowed := func(client *kgo.Client, want ...backuprpc.Operation) {
 			t.Helper()
 			var got []backuprpc.Operation
-			for op := backuprpc.Describe; op <= backuprpc.Suspects; op++ {
+			for op := backuprpc.Describe; op <= backuprpc.Written; op++ {
 				resp, err := client.Broker(1).Request(t.Context(), backuprpc.Request(op, []byte("malformed")))
 				if err == nil {
 					_, err = backuprpc.Result(resp.(*kmsg.AlterReplicaLogDirsResponse))
@@ -253,7 +253,7 @@ func verify(t *testing.T, s store.Store, records bool) *backup.Verification {
 	t.Helper()
 	series, err := backup.SelectSeries(t.Context(), s, "")
 	must(t, err)
-	v, err := backup.Verify(t.Context(), s, backup.VerifyOptions{Series: series, Records: records})
+	v, err := backup.Verify(t.Context(), s, backup.VerifyOptions{Series: series, Records: records, WithoutRecords: []string{"plain"}})
 	must(t, err)
 	return v
 }
@@ -476,7 +476,7 @@ func TestTopicThatIsTieredDuringABackupIsNotCovered(t *testing.T) {
 			}
 			return err
 		})
-		if report := c.Backup(); report.Summary.TieredTopics != 2 || !slices.Equal(report.NotTiered, []string{"late"}) {
+		if report := c.Backup(); report.Summary.TieredTopics != 2 || !slices.Equal(report.Lacking(), []string{"late"}) {
 			t.Errorf("the report is %+v, want two tiered topics, of which late is not covered", report)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"odradek/broker/config"
 	"odradek/broker/tier/store"
 )
 
@@ -20,6 +21,8 @@ type VerifyOptions struct {
 	Selector string
 	// Records makes it download all records, and check their CRCs, offsets and leader epochs.
 	Records bool
+	// WithoutRecords names topics whose records a backup may lack, besides those that it excludes.
+	WithoutRecords config.TopicPatterns
 	// Progress is called after each topic, with the counts so far. It may be nil.
 	Progress func(*Verification)
 }
@@ -46,6 +49,8 @@ type Verification struct {
 	Nameless int `json:"-"`
 	// Deleted counts the problems of deleted topics, which have no leaders to repair them.
 	Deleted int `json:"-"`
+	// Lacking counts the problems that are topics whose records are not being uploaded.
+	Lacking int `json:"-"`
 }
 
 func (v *Verification) problemf(format string, args ...any) {
@@ -119,6 +124,10 @@ func (v *Verification) checkCluster(ctx context.Context, s store.Store, cluster 
 		if slices.Contains(o.Series, h.Series) || len(h.Backups) == 0 && h.Series.Matches(o.Selector) {
 			if err := v.checkBackups(ctx, s, h); err != nil {
 				return err
+			}
+			if lacking := slices.DeleteFunc(h.Backup.Lacking(), o.WithoutRecords.Match); len(lacking) > 0 {
+				v.Lacking++
+				v.problemf("cluster %s: %s", h.Series, DescribeLacking(lacking))
 			}
 			topics = append(topics, h.Topics()...)
 		}

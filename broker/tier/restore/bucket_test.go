@@ -110,14 +110,14 @@ func checkSample(t *testing.T, s store.Store) {
 	ctx := t.Context()
 	series, err := backup.FindSeries(ctx, s)
 	must(t, err)
-	v, err := backup.Verify(ctx, s, backup.VerifyOptions{Series: series, Records: true})
+	v, err := backup.Verify(ctx, s, backup.VerifyOptions{Series: series, Records: true, WithoutRecords: []string{"plain"}})
 	if must(t, err); len(v.Problems) > 0 || v.Partitions != 4 || v.Records != 11 {
 		t.Errorf("Verify = %+v, want 4 partitions with 11 records, and no problems", v)
 	}
 	saved := newestBackup(t, s, series[0])
 
 	c := tiertest.Start(t, s, withACLs...)
-	plan := mustRestore(t, s, c, restore.Options{})
+	plan := mustRestore(t, s, c, restore.Options{WithoutRecords: []string{"plain"}})
 	wantText(t, plan.Missing, "created empty: plain", "The deleted topic gone", "payments: transactions that were not completely uploaded are aborted: 1")
 	wantText(t, plan.Changes, "orders: the replication factor drops from 3 to 1", "orders: min.insync.replicas drops from 2 to 1",
 		"dropped: leader.replication.throttled.replicas", "payments: offsets after the restored records move back to their end, for the groups billing")

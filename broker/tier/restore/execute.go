@@ -109,7 +109,7 @@ func (p *Plan) Execute(ctx context.Context, target Target) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result.Failures = slices.Concat(result.Failures, p.unapplied, shortfalls)
+	result.Failures = slices.Concat(result.Failures, p.permanent, shortfalls)
 	if _, err := backup.Now(ctx, client, backup.Options{SkipUploads: true}, nil); err != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("The restored state will not be saved until the cluster's next periodic backup: %v.", err))
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/permission"
 	"odradek/broker/tier/backup"
@@ -42,6 +43,8 @@ type Options struct {
 	// AllowMissing rebuilds each partition from the segments that exist, whatever else is missing or
 	// corrupt. The plan then downloads all records.
 	AllowMissing bool
+	// WithoutRecords names topics whose records the backup may lack, besides those that it excludes.
+	WithoutRecords config.TopicPatterns
 	// TargetStore returns what will be Target.Store, given the URL that the target's brokers have. If
 	// it is nil, the copies of an interrupted run are searched in the source's store.
 	TargetStore func(url string) (store.Store, error)
@@ -84,8 +87,9 @@ type Plan struct {
 	nextProducerID int64
 	// rejected holds the failures that are known before the plan is executed.
 	rejected []string
-	// unapplied holds the failures for options that the topics of an earlier run lack.
-	unapplied []string
+	// permanent holds those that no repetition can resolve: records that the backup lacks, and options
+	// that the topics of an earlier run lack.
+	permanent []string
 	// recordsProgress is set if the target's notes show how far the restore is (see progress.go).
 	recordsProgress bool
 	// allowMissing is Options.AllowMissing, and backupChosen is set if there is an Options.Backup.

@@ -22,7 +22,7 @@ import (
 func (p *planner) checkOptionsHold(ctx context.Context, t *Topic) error {
 	report := func(option, command string) {
 		text := fmt.Sprintf("%s is not applied to %s, because an earlier run has created it. Use `odradek %s`, or delete the topic and repeat the command.", option, t.Name, command)
-		p.Missing, p.unapplied = append(p.Missing, text), append(p.unapplied, text)
+		p.Missing, p.permanent = append(p.Missing, text), append(p.permanent, text)
 	}
 	if want := int(p.options.ReplicationFactor); want > 0 && want != p.cluster.replicas[t.Name] {
 		report(fmt.Sprint("--replication-factor ", want), "reassign")

@@ -51,7 +51,24 @@ func (p *planner) planTopics(ctx context.Context) error {
 	if len(untiered) > 0 {
 		p.missf("All records of the topics that were not tiered, which are created empty: %s.", strings.Join(untiered, ", "))
 	}
+	p.checkLacking(selected)
 	return nil
+}
+
+// checkLacking makes the restore fail, once it has restored everything else, if the source did not
+// upload the records of a topic that the operator has not excluded.
+func (p *planner) checkLacking(selected []backup.Topic) {
+	var names []string
+	for _, t := range selected {
+		if p.source.Backup.LacksRecords(&t) && !p.options.WithoutRecords.Match(t.Name) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		text := fmt.Sprintf("The backup lacks records of topics that were not tiered or had remote.log.copy.disable. "+
+			"The restore counts as failed unless you accept that, with --without-records %s.", strings.Join(names, ","))
+		p.Warnings, p.permanent = append(p.Warnings, text), append(p.permanent, text)
+	}
 }
 
 // collisionKey is the same for topic names that can't exist together.

@@ -32,7 +32,8 @@ func nowCommand() *cobra.Command {
 		Use:   "now",
 		Short: "Upload all committed records of tiered topics, and save the cluster's metadata",
 		Long: "Saves the group offsets, makes the leaders of tiered topics upload everything up to the last stable offset, and then saves topics, settings, ACLs, users, quotas and schemas.\n" +
-			"Reports what the backup covers. Exits with 1 if a partition could not be uploaded or has lost records, if offsets or schemas could not be read, or if an item did not fit. Needs ALTER on the cluster.",
+			"Reports what the backup covers. Exits with 1 if it lacks records: those of a topic that is neither tiered nor in remote.backup.exclude.topics, those after a transaction that stays open, " +
+			"or those that could not be uploaded or are lost. It also does if offsets or schemas could not be read, or if an item did not fit. Needs ALTER on the cluster.",
 		Example: "  odradek backup now --bootstrap-server localhost:9092",
 		Args:    cmdutil.NoArgs,
 	}
@@ -62,7 +63,7 @@ func nowCommand() *cobra.Command {
 		} else {
 			err = printReport(cmdutil.Escaped(command.OutOrStdout()), report)
 		}
-		if err == nil && report.Failures() > 0 {
+		if err == nil && len(failures(report)) > 0 {
 			return cmdutil.ExitError{Code: 1}
 		}
 		return err
@@ -95,18 +96,29 @@ func printReport(out io.Writer, r *backup.Report) error {
 	}
 	open := 0
 	for _, p := range r.Partitions {
-		if p.Error != "" {
-			fmt.Fprintf(out, "Failed: %s-%d: %s\n", p.Topic, p.Partition, p.Error)
-		} else if p.Unstable > 0 {
+		if p.Error == "" && p.Unstable > 0 {
 			open++
-			fmt.Fprintf(out, "Not covered: %s-%d from offset %d on, where a transaction is open.\n", p.Topic, p.Partition, p.End)
+		}
+	}
+	failed := failures(r)
+	printLabeled(out, "Failed", failed)
+	_, err := fmt.Fprintf(out, "backup=%s partitions=%d not_tiered=%d open_transactions=%d failed=%d\n", r.Name, len(r.Partitions), len(r.NotTiered), open, len(failed))
+	return err
+}
+
+// failures describes everything that a backup lacks, unless the operator has excluded it.
+func failures(r *backup.Report) (lines []string) {
+	for _, p := range r.Partitions {
+		if p.Error != "" {
+			lines = append(lines, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, p.Error))
+		} else if p.Unstable > 0 {
+			lines = append(lines, fmt.Sprintf("%s-%d: the records from offset %d on wait for an open transaction; raise --transaction-wait", p.Topic, p.Partition, p.End))
 		}
 	}
 	for _, gap := range r.Gaps {
-		fmt.Fprintf(out, "Failed: %s\n", gap)
+		lines = append(lines, gap.String())
 	}
-	_, err := fmt.Fprintf(out, "backup=%s partitions=%d not_tiered=%d open_transactions=%d failed=%d\n", r.Name, len(r.Partitions), len(r.NotTiered), open, r.Failures())
-	return err
+	return append(lines, r.Shortcomings()...)
 }
 
 func describe(s backup.Summary) string {

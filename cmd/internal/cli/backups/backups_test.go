@@ -59,11 +59,13 @@ func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	url := "file://" + dir
-	source, at := start(t, dir, brokertest.Topic("orders", 1, "remote.storage.enable=true"), brokertest.Topic("plain", 1))
+	source, at := start(t, dir, brokertest.Topic("orders", 1, "remote.storage.enable=true"), brokertest.Topic("plain", 1),
+		brokertest.Set("remote.backup.exclude.topics", "other,pl*"))
 	producer, err := kgo.NewClient(kgo.SeedBrokers(source.Bootstrap()...))
 	testutil.Must(t, err)
 	defer producer.Close()
 	testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("a")}).FirstErr())
+	testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "plain", Value: []byte("a")}).FirstErr())
 	run(t, "backup now"+at, 0, "Saved: 2 topics (1 tiered)", "not tiered: plain.", "-manual.backup partitions=1 not_tiered=1 open_transactions=0 failed=0\n")
 	run(t, "restore --from "+url+at, 2, "no cluster other than the target")
 	run(t, "restore --execute --topic orders --from "+url+at, 1, "Problem: The target cluster already has a topic orders", "Nothing was changed")
@@ -101,6 +103,29 @@ func TestBackupAndRestore(t *testing.T) {
 	run(t, "backup verify "+url, 1, "Problem: orders-0: offsets 0 to 0: ", "problems=1\n")
 }
 
+func TestCommandsFailIfRecordsAreNotBackedUp(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	url := "file://" + dir
+	source, at := start(t, dir, brokertest.Topic("plain", 1), brokertest.Topic("empty", 1), brokertest.Topic("payments", 1, "remote.storage.enable=true"))
+	producer, err := kgo.NewClient(kgo.SeedBrokers(source.Bootstrap()...), kgo.TransactionalID("payer"))
+	testutil.Must(t, err)
+	defer producer.Close()
+	testutil.Must(t, producer.BeginTransaction())
+	testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "plain"}, &kgo.Record{Topic: "payments"}).FirstErr())
+	run(t, "backup now --transaction-wait 0s"+at, 1, "Failed: payments-0: the records from offset 0 on", "open_transactions=1 failed=2\n")
+	testutil.Must(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
+	run(t, "backup now"+at, 1, "disable: plain. Set", "open_transactions=0 failed=1\n")
+	testutil.Must(t, source.Close())
+	run(t, "backup list "+url, 0, "partial", "lacks records of: plain\n")
+	run(t, "backup verify "+url, 1, "disable: plain. Set", "problems=1\n")
+	run(t, "backup verify --without-records pl* "+url, 0)
+
+	_, at = start(t, t.TempDir())
+	run(t, "restore --execute --from "+url+at, 1, "Failed: The backup lacks records", "--without-records plain.", "restored_topics=3 ")
+	run(t, "restore --execute --without-records plain --from "+url+at, 0, "failed=0\n")
+}
+
 func TestMistakesAreExplained(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -133,7 +158,7 @@ func TestRemoveShowsItsPlanBeforeItDeletes(t *testing.T) {
 		if after, _ := filepath.Glob(dir + "/*/*/*/*"); len(before) == 0 || !slices.Equal(after, before) {
 			t.Errorf("the store has %v without --execute, want %v", after, before)
 		}
-		run(t, "backup verify file://"+dir, 0)
+		run(t, "backup verify --without-records plain file://"+dir, 0)
 		run(t, line+"fYn54MwcRi-XasTIFr6Lcg --execute", 0, "deleted_objects=")
 		run(t, "backup list file://"+dir, 2, "no backups and no tiered records")
 	})
@@ -171,7 +196,7 @@ func TestCommandsSurviveTransientErrorsOfTheStore(t *testing.T) {
 		flags += " --store-property remote.log.storage.s3." + setting
 	}
 	for command, want := range map[string]string{
-		"list": "complete", "verify --records": "problems=0", "remove --cluster fYn54MwcRi-XasTIFr6Lcg": "Deletes: 3 topics",
+		"list": "lacks records of: plain", "verify --records --without-records plain": "problems=0", "remove --cluster fYn54MwcRi-XasTIFr6Lcg": "Deletes: 3 topics",
 	} {
 		failed.Clear()
 		truncated.Clear()

@@ -19,6 +19,8 @@ import (
 
 const clusterUsage = "only this cluster, as CLUSTER-ID or CLUSTER-ID/SERIES"
 
+const withoutRecordsUsage = "accept that these topics were not being uploaded; names, with * for any characters"
+
 // storeOptions are the flags of the commands that read a store without a cluster.
 type storeOptions struct {
 	store   *storeflags.Flags
@@ -57,7 +59,9 @@ type listedBackup struct {
 	Manual  bool           `json:"manual"`
 	Summary backup.Summary `json:"summary"`
 	Gaps    []backup.Gap   `json:"gaps"`
-	Error   string         `json:"error,omitempty"`
+	// Lacking names the topics whose records were not being uploaded, and that were not excluded.
+	Lacking []string `json:"lacking,omitempty"`
+	Error   string   `json:"error,omitempty"`
 }
 
 type listedTopic struct {
@@ -112,7 +116,7 @@ func listSeries(ctx context.Context, s store.Store, series backup.Series) (liste
 		case b == nil:
 			continue // it has just expired
 		default:
-			entry.Summary, entry.Gaps = b.Summary(), b.Gaps
+			entry.Summary, entry.Gaps, entry.Lacking = b.Summary(), b.Gaps, b.Lacking()
 			if l.Deleted == nil {
 				if l.Deleted, err = deletedTopics(ctx, s, series, b); err != nil {
 					return l, err
@@ -158,7 +162,7 @@ func printSeries(out io.Writer, all []listedSeries) error {
 			if b.Error != "" {
 				table.Row(backup.FormatTime(b.TimeMs), "corrupt", -1, -1, -1, b.Name)
 				continue
-			} else if len(b.Gaps) > 0 {
+			} else if len(b.Gaps)+len(b.Lacking) > 0 {
 				state = "partial"
 			}
 			table.Row(backup.FormatTime(b.TimeMs), state, b.Summary.Topics, b.Summary.TieredTopics, b.Summary.Groups, b.Name)
@@ -168,6 +172,9 @@ func printSeries(out io.Writer, all []listedSeries) error {
 		}
 		for _, gap := range l.Backups[0].Gaps {
 			fmt.Fprintf(out, "In the newest backup, %s\n", gap)
+		}
+		if lacking := l.Backups[0].Lacking; len(lacking) > 0 {
+			fmt.Fprintf(out, "The newest backup lacks records of: %s\n", strings.Join(lacking, ", "))
 		}
 		for _, t := range l.Deleted {
 			fmt.Fprintf(out, "Deleted topic: %s (%s) at %s\n", t.Name, t.ID, backup.FormatTime(t.DeletedAtMs))
@@ -179,22 +186,25 @@ func printSeries(out io.Writer, all []listedSeries) error {
 func verifyCommand() *cobra.Command {
 	var o storeOptions
 	var records bool
+	var withoutRecords []string
 	command := &cobra.Command{
 		Use:   "verify [URL]",
 		Short: "Check the backups and tiered records in an object store; exits with 1 if a restore would be incomplete",
 		Long: "Checks the checksums of all backups, manifests and indexes, that each partition's segments exist with the right sizes and without gaps or overlaps, and that they reach the offsets in the newest backup.\n" +
+			"It also fails if that backup lacks the records of a topic that was not excluded.\n" +
 			"It needs no cluster, and changes nothing. The cluster may be running.",
 		Example: "  odradek backup verify file:///var/lib/odradek-store\n  odradek backup verify --records --store-config server.properties",
 	}
 	o.addFlags(command)
 	command.Flags().BoolVar(&records, "records", false, "also download all records, and check their CRCs, offsets and leader epochs")
+	command.Flags().StringSliceVar(&withoutRecords, "without-records", nil, withoutRecordsUsage)
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		s, series, err := o.open(command, arguments)
 		if err != nil {
 			return err
 		}
 		progress := newProgress(command)
-		v, err := backup.Verify(command.Context(), s, backup.VerifyOptions{Series: series, Selector: o.cluster, Records: records, Progress: func(v *backup.Verification) {
+		v, err := backup.Verify(command.Context(), s, backup.VerifyOptions{Series: series, Selector: o.cluster, Records: records, WithoutRecords: withoutRecords, Progress: func(v *backup.Verification) {
 			progress.printf("verified %s, %s", english.Plural(v.Partitions, "partition", ""), size(v.Bytes))
 		}})
 		if err != nil {
@@ -222,7 +232,7 @@ func printVerification(out io.Writer, v *backup.Verification, records bool) erro
 	if v.CorruptBackups > 0 {
 		fmt.Fprintln(out, "A corrupt backup can't be repaired, and no other backup depends on it. Make sure that `odradek backup list` shows a newer one, which `odradek backup now` saves, and delete the corrupt object.")
 	}
-	if len(v.Problems) > v.CorruptBackups+v.Nameless+v.Deleted {
+	if len(v.Problems) > v.CorruptBackups+v.Nameless+v.Deleted+v.Lacking {
 		fmt.Fprintln(out, "If the cluster is running, `odradek backup now --records` uploads again what its leaders still have.")
 	}
 	read := "not_read"
