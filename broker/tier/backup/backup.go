@@ -19,6 +19,9 @@
 // A manual backup reads the group offsets, then uploads the records, and then reads the schemas and
 // the metadata. So it has the output of everything that a group had committed, and the schema of
 // every record. In the opposite order, a restored group could skip input whose output was lost.
+//
+// A periodic backup uploads nothing. Every backup therefore reads the partitions' high watermarks
+// after the group offsets. A restore uses those offsets only if its records reach that far ([Ends]).
 package backup
 
 import (

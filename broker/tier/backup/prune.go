@@ -13,19 +13,22 @@ import (
 
 // pruning is a request to delete the expired backups of a series.
 type pruning struct {
-	series  Series
-	newest  Name
-	expired []Name
+	series Series
+	// names holds all its backups, newest first.
+	names, expired []Name
+	newest         *Backup
+	// uploaded is the UploadedEnds of newest.
+	uploaded Ends
 }
 
 // schedulePruning passes the expired backups of a series to prune. names are its backups, newest
-// first, and the first is known to be intact. The caller holds s.saving.
-func (s *Service) schedulePruning(series Series, names []Name) {
+// first, and newest is the content of the first. The caller holds s.saving.
+func (s *Service) schedulePruning(series Series, names []Name, newest *Backup) {
 	select {
 	case <-s.prunings: // superseded
 	default:
 	}
-	s.prunings <- pruning{series, names[0], expired(names, s.cfg.Tiering.PeriodicBackupsKept, s.cfg.Tiering.ManualBackupsKept)}
+	s.prunings <- pruning{series, names, expired(names, s.cfg.Tiering.PeriodicBackupsKept, s.cfg.Tiering.ManualBackupsKept), newest, newest.UploadedEnds()}
 }
 
 // prune deletes expired backups until the service is closed. It has its own goroutine, so that slow
@@ -33,6 +36,7 @@ func (s *Service) schedulePruning(series Series, names []Name) {
 // nothing, so a failure recurs, and is reported, after a restart.
 func (s *Service) prune() {
 	var search markSearch
+	var sources offsetSources
 	for {
 		var p pruning
 		select {
@@ -40,7 +44,12 @@ func (s *Service) prune() {
 		case <-s.ctx.Done():
 			return
 		}
-		keys, err := search.deletable(s.ctx, s.cfg.Store, p, s.cfg.Tiering.SweepInterval)
+		var keys []string
+		needed, err := sources.find(s.ctx, s.cfg.Store, p)
+		if err == nil {
+			p.expired = slices.DeleteFunc(p.expired, func(name Name) bool { return slices.Contains(needed, name) })
+			keys, err = search.deletable(s.ctx, s.cfg.Store, p, s.cfg.Tiering.SweepInterval)
+		}
 		if err == nil {
 			_, err = format.DeleteObjects(s.ctx, s.cfg.Store, keys)
 		}
@@ -78,7 +87,7 @@ type markSearch struct {
 func (m *markSearch) deletable(ctx context.Context, s store.Store, p pruning, interval time.Duration) (keys []string, err error) {
 	isNeeded := func(name Name) bool { return name.TimeMs() < m.markedMs }
 	if slices.ContainsFunc(p.expired, func(name Name) bool { return name >= m.newest || isNeeded(name) && time.Since(m.at) >= interval }) {
-		found := markSearch{at: time.Now(), newest: p.newest}
+		found := markSearch{at: time.Now(), newest: p.newest.Name}
 		for object, err := range s.List(ctx, format.ClusterPrefix(p.series.ClusterID)) {
 			if err != nil {
 				return nil, fmt.Errorf("search for abandoned records: %w", err)

@@ -74,7 +74,7 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	} else {
 		names = slices.Insert(names, 0, b.Name)
 	}
-	s.schedulePruning(series, names)
+	s.schedulePruning(series, names, b)
 	report := newReport(series, b, before, uploads)
 	report.ReadBack = o.ReadBack
 	s.mu.Lock()

@@ -117,7 +117,7 @@ func checkSample(t *testing.T, s store.Store) {
 	saved := newestBackup(t, s, series[0])
 
 	c := tiertest.Start(t, s, withACLs...)
-	plan := mustRestore(t, s, c, restore.Options{WithoutRecords: []string{"plain"}})
+	plan := mustRestore(t, s, c, restore.Options{WithoutRecords: []string{"plain"}, KeepOffsets: true})
 	wantText(t, plan.Missing, "created empty: plain", "The deleted topic gone", "payments: transactions that were not completely uploaded are aborted: 1")
 	wantText(t, plan.Changes, "orders: the replication factor drops from 3 to 1", "orders: min.insync.replicas drops from 2 to 1",
 		"dropped: leader.replication.throttled.replicas", "payments: offsets after the restored records move back to their end, for the groups billing")
@@ -151,7 +151,7 @@ func checkSample(t *testing.T, s store.Store) {
 		t.Errorf("the leader epoch is %d, want it far above the source's %d", orders.Partitions[0].LeaderEpoch, old)
 	}
 
-	mustRestore(t, s, c, restore.Options{Topics: []string{"gone"}})
+	mustRestore(t, s, c, restore.Options{Topics: []string{"gone"}, KeepOffsets: true})
 	c.WantRecords("gone", 0, "0:kept")
 	wantOffsets(t, c, "billing", "gone-0:1", "orders-0:3", "payments-0:5", "plain-0:0")
 	v, err = backup.Verify(ctx, s, backup.VerifyOptions{Series: []backup.Series{c.Backup().Series}, Records: true})

@@ -45,6 +45,8 @@ type Options struct {
 	AllowMissing bool
 	// WithoutRecords names topics whose records the backup may lack, besides those that it excludes.
 	WithoutRecords config.TopicPatterns
+	// KeepOffsets restores the backup's group offsets even if the groups' output is not restored.
+	KeepOffsets bool
 	// TargetStore returns what will be Target.Store, given the URL that the target's brokers have. If
 	// it is nil, the copies of an interrupted run are searched in the source's store.
 	TargetStore func(url string) (store.Store, error)
@@ -121,6 +123,8 @@ type Topic struct {
 	// existingID is the ID of the target's topic if Restored is set.
 	existingID backup.TopicID
 	offsets    []backup.Offset
+	// excluded is backup.Topic.Excluded.
+	excluded bool
 	// abandonedMs is the time of the mark if the topic gets the records of an abandoned history, or 0.
 	abandonedMs int64
 	// earlier is the interrupted run whose copies the plan has considered, or zero.

@@ -31,6 +31,10 @@ func (p *planner) planTopics(ctx context.Context) error {
 		}
 		p.Topics = append(p.Topics, t)
 	}
+	// This precedes the removal of any topic from the plan, because a later run may restore it.
+	if err := p.rewindGroups(ctx); err != nil {
+		return err
+	}
 	p.noteMixedHistories()
 	p.checkLosses()
 	if err := p.checkNames(ctx); err != nil {
@@ -41,6 +45,7 @@ func (p *planner) planTopics(ctx context.Context) error {
 	}
 	var untiered []string
 	for _, t := range p.Topics {
+		t.noteOffsetsAfterEnd()
 		if p.add(t.remarks); !t.Tiered {
 			untiered = append(untiered, t.Name)
 		}
@@ -145,7 +150,7 @@ func (p *planner) selectTopic(selector string) (backup.Topic, error) {
 // planTopic assumes that the backup selects the history that abandonedMs identifies, and starts again
 // if the partitions show another.
 func (p *planner) planTopic(ctx context.Context, saved backup.Topic, abandonedMs int64) (*Topic, error) {
-	t := &Topic{Name: cmp.Or(p.options.Rename, saved.Name), SourceName: saved.Name, SourceID: saved.ID, Tiered: saved.Tiered(), abandonedMs: abandonedMs}
+	t := &Topic{Name: cmp.Or(p.options.Rename, saved.Name), SourceName: saved.Name, SourceID: saved.ID, Tiered: saved.Tiered(), excluded: saved.Excluded, abandonedMs: abandonedMs}
 	if id, exists := p.cluster.topics[t.Name]; exists {
 		t.Restored, t.existingID = t.hasCopyID(id, p.Target.Series), id
 	}
@@ -301,15 +306,6 @@ func (p *planner) noteLosses(t *Topic) {
 	}
 	if aborted > 0 {
 		t.remarks.missf("%s: transactions that were not completely uploaded are aborted: %d.", t.Name, aborted)
-	}
-	var groups []string
-	for _, o := range t.offsets {
-		if o.Offset > t.Partitions[o.Partition].End {
-			groups = append(groups, o.Group)
-		}
-	}
-	if groups = slices.Compact(groups); len(groups) > 0 {
-		t.remarks.changef("%s: offsets after the restored records move back to their end, for the groups %s.", t.Name, strings.Join(groups, ", "))
 	}
 }
 

@@ -61,6 +61,7 @@ func RestoreCommand() *cobra.Command {
 	flags.StringSliceVar(&o.Skip, "skip", nil, "parts to leave out: "+strings.Join(restore.Parts, ", "))
 	flags.BoolVar(&o.AllowMissing, "allow-missing", false, "rebuild partitions whose objects are missing or corrupt from the segments that are left")
 	flags.StringSliceVar((*[]string)(&o.WithoutRecords), "without-records", nil, withoutRecordsUsage)
+	flags.BoolVar(&o.KeepOffsets, "keep-offsets", false, "do not move groups back to the last time for which their output is restored; they may then skip input")
 	flags.BoolVar(&o.execute, "execute", false, "perform the restore; without this flag, only the plan is shown")
 	cmdutil.OutputFlag(flags, &o.output)
 	cmdutil.Require(command, "from")
