@@ -135,6 +135,9 @@ func (d *Deleter) check(c *Cluster) error {
 	return c.checkTopics(d.Topics)
 }
 
+// CopierGroup is the consumer group of the copiers.
+const CopierGroup = "copiers"
+
 // A Copier copies records from one topic to another as a member of a consumer group. Each
 // transaction contains the copied records and the consumed offsets. All copiers of a plan belong to
 // the same group.

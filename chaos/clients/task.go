@@ -90,6 +90,8 @@ type Task struct {
 	// Interruptions times.
 	LostObjects   []string `json:"lost_objects,omitempty"`
 	Interruptions int      `json:"interruptions,omitempty"`
+	// KeepOffsets makes RoleRestore use the newest group offsets, like `odradek restore --keep-offsets`.
+	KeepOffsets bool `json:"keep_offsets,omitempty"`
 	// Migration is for RoleMigrator, and PeerSeeds are the brokers of the second cluster.
 	Migration *chaos.Migration `json:"migration,omitempty"`
 	PeerSeeds []string         `json:"peer_seeds,omitempty"`

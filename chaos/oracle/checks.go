@@ -348,6 +348,8 @@ func restoreChecks() []Check {
 			"A transaction is partly visible in a partition, or an aborted one is visible."},
 		{"restore-moves-group", all(restores, committed),
 			"A group's offset is older than the backup, or beyond the restored records."},
+		{"restore-skips-input", func(r *Run) bool { return restores(r) && len(r.Plan.Copiers) > 0 },
+			"A group that copies between topics resumes after a record whose copy is not restored."},
 	}
 }
 

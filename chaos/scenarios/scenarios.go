@@ -199,7 +199,7 @@ var All = []Scenario{
 			"The store loses some objects of one topic. A new cluster is then restored from the store, with three interruptions.",
 		Expected: "Every record that the store still has is restored at its old offset. Within a partition, a transaction is " +
 			"visible completely or not at all, except where the store has lost its records. " +
-			"Groups resume within the restored records, and the new cluster accepts writes.",
+			"Groups resume within the restored records, a copier before all input whose output is lost, and the new cluster accepts writes.",
 		Source: Source{"Disaster recovery (etcd)", "https://etcd.io/docs/current/op-guide/recovery/",
 			"A cluster that has permanently lost its quorum is recreated from a snapshot, which may lack the latest writes."},
 	},

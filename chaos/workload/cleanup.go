@@ -25,7 +25,7 @@ func CleanUp(ctx context.Context, p *Process, plan *chaos.Plan) (left error) {
 	admin := newAdmin(client)
 	groups := append(plan.GroupNames(), plan.ShareNames()...)
 	if len(plan.Copiers) > 0 {
-		groups = append(groups, p.Prefix+copyGroup)
+		groups = append(groups, p.Prefix+chaos.CopierGroup)
 	}
 	var deletions sync.WaitGroup
 	var mu sync.Mutex

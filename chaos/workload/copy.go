@@ -24,7 +24,6 @@ import (
 // The copiers' timeouts ensure that an abandoned transaction is aborted before the final read must
 // finish.
 const (
-	copyGroup          = "copiers" // preceded by the process's prefix
 	copySessionTimeout = 6 * time.Second
 	copyHeartbeat      = 500 * time.Millisecond
 	copyTxnTimeout     = 4 * time.Second
@@ -80,7 +79,7 @@ func (c *copier) run(ctx context.Context) error {
 		kgo.RequestTimeoutOverhead(requestOverhead), kgo.ProduceRequestTimeout(produceTimeout), kgo.RetryBackoffFn(backoff),
 		kgo.MetadataMinAge(metadataMinAge), kgo.MetadataMaxAge(metadataMaxAge), kgo.UnknownTopicRetries(-1),
 		kgo.RecordDeliveryTimeout(deliveryTimeout), kgo.TransactionalID(c.id), kgo.TransactionTimeout(copyTxnTimeout),
-		kgo.ConsumerGroup(c.process.Prefix+copyGroup), kgo.ConsumeTopics(c.plan.From), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.ConsumerGroup(c.process.Prefix+chaos.CopierGroup), kgo.ConsumeTopics(c.plan.From), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.SessionTimeout(copySessionTimeout), kgo.HeartbeatInterval(copyHeartbeat),
 		kgo.RebalanceTimeout(copySessionTimeout), kgo.DefaultProduceTopic(c.plan.To), kgo.Rack(chaos.RackName(c.plan.Rack)), recheckReadReplica,
 		kgo.WithHooks(&c.strays),
@@ -308,7 +307,7 @@ func (c *copier) commitStale(ctx context.Context, client *kgo.Client, r *kgo.Rec
 		return
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group, req.Generation = c.id, producer, epoch, c.process.Prefix+copyGroup, 0
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group, req.Generation = c.id, producer, epoch, c.process.Prefix+chaos.CopierGroup, 0
 	req.MemberID, _ = client.GroupMetadata()
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
 		Topic: r.Topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: r.Partition, Offset: r.Offset, LeaderEpoch: -1}},

@@ -73,6 +73,8 @@ func restoreAndRead(ctx context.Context, p *workload.Process, task guest.Task, f
 		}
 	}
 	o := restorer{store: from, random: chaos.Stream(task.Seed, "interruptions"), interruptions: task.Interruptions, damaged: len(task.LostObjects) > 0}
+	// Plans may stop the uploads of a topic, and the checks allow for that.
+	o.options = restore.Options{KeepOffsets: task.KeepOffsets, WithoutRecords: []string{"*"}}
 	err := repeatCommand(ctx, p, func(client *kgo.Client) error { return o.attempt(ctx, client) })
 	if err == nil {
 		err = workload.Succeed(ctx, p, task.Cluster, nil, nil)

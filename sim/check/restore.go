@@ -20,6 +20,26 @@ type Restore struct {
 	Covered []guest.Coverage
 	// Lost holds the keys of the objects that the store has lost (see Cluster.LoseObjects).
 	Lost []string
+	// KeepsOffsets is set if the restore was told not to move the groups back.
+	KeepsOffsets bool
+}
+
+// mayRewind reports whether groups may resume before their offsets in the backup, because some of the
+// records from before it may not be restored.
+func (c *Cluster) mayRewind(r Restore) bool {
+	unstable := slices.ContainsFunc(r.Covered, func(each guest.Coverage) bool { return each.Unstable > 0 })
+	unreliable := slices.ContainsFunc(r.Covered, func(each guest.Coverage) bool { return !c.Plan.Uploads(each.Topic) || c.promises.MayForget(each.Topic) })
+	return !r.KeepsOffsets && (unstable || unreliable || len(r.Lost)+len(c.Plan.Side.TopicChanges) > 0)
+}
+
+// committed returns a group's offset in the new cluster, or -1.
+func (r Restore) committed(group string, p history.Partition) int64 {
+	for _, fetched := range slices.Backward(r.After.Committed) {
+		if fetched.Group == group {
+			return fetched.Offset(p)
+		}
+	}
+	return -1
 }
 
 // restoredPartition is a partition of the new cluster.
@@ -68,6 +88,7 @@ func (r Restore) partition(p history.Partition) *restoredPartition {
 
 // Restored compares each tiered partition of a restored cluster with the destroyed one.
 func (c *Cluster) Restored(now clock.Time, r Restore) {
+	partitions := map[history.Partition]*restoredPartition{}
 	for _, p := range c.View.order {
 		if !c.Plan.Uploads(p.Topic) || c.promises.MayForget(p.Topic) {
 			continue
@@ -90,7 +111,9 @@ func (c *Cluster) Restored(now clock.Time, r Restore) {
 			c.checkRestoredTransactions(now, r.Before, restored)
 		}
 		c.checkRestoredOffsets(now, r, restored)
+		partitions[p] = restored
 	}
+	c.checkRestoredCopies(now, r, partitions)
 }
 
 // checkCovered checks that the backup covered every record that was acknowledged before it started.
@@ -204,14 +227,14 @@ func (c *Cluster) checkRestoredTransactions(now clock.Time, before *history.Tabl
 
 // checkRestoredOffsets checks each group's restored offset. It must be at least the last offset
 // committed before the backup, and at most the highest offset that the group ever tried to commit.
-// Both bounds are limited to the restored records.
+// Both bounds are limited to the restored records. If groups may rewind, any offset is high enough.
 func (c *Cluster) checkRestoredOffsets(now clock.Time, r Restore, p *restoredPartition) {
 	tiered := int64(0)
 	if t := c.tierOf(p.Partition); t != nil {
 		tiered = p.lost.endBefore(t.current().End)
 	}
 	for _, group := range c.Plan.GroupNames() {
-		least, most, got := int64(-1), int64(-1), int64(-1)
+		least, most, got := int64(-1), int64(-1), r.committed(group, p.Partition)
 		for _, commit := range r.Before.Commits {
 			if offset := commit.Offset(p.Partition); commit.Group == group && offset >= 0 {
 				if most = max(most, offset); commit.Outcome == history.OK && commit.Done < int64(c.Plan.Restore.BackupAt) {
@@ -219,10 +242,8 @@ func (c *Cluster) checkRestoredOffsets(now clock.Time, r Restore, p *restoredPar
 				}
 			}
 		}
-		for _, fetched := range r.After.Committed {
-			if fetched.Group == group {
-				got = fetched.Offset(p.Partition)
-			}
+		if c.mayRewind(r) {
+			least = min(least, 0)
 		}
 		if least, most = min(least, tiered), min(most, p.end); got < least || got > most {
 			c.violateTier(now, "restore-moves-group", p.Partition, "group %s has offset %d, want %d to %d", group, got, least, most)

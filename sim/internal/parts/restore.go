@@ -41,6 +41,7 @@ func Restore(c *Context) Part {
 		return Part{}
 	}
 	r := &restoration{Context: c}
+	r.KeepsOffsets = len(c.Plan.Copiers) == 0 // only copiers have output
 	task := c.Tasks.Client(guest.RoleBackup, backupName, c.Plan.Phases.End()+chaos.Duration(restoreTime))
 	task.BackupNs = int64(c.Plan.Restore.BackupAt)
 	return Part{Clients: []Client{{task, Handlers{Stdout: r.backupStdout}}}, Finish: r.restore, Check: r.check}
@@ -51,6 +52,9 @@ func (r *restoration) restorer() guest.Task {
 	task := r.Tasks.Client(guest.RoleRestore, restorerName, r.Plan.Phases.End()+chaos.Duration(restoreTime)-FinalMargin)
 	task.Cluster, task.Groups, task.Store, task.Seeds = r.Plan.AtEnd(), r.Plan.GroupNames(), storeAddress, peerSeeds(r.Plan.Cluster.Nodes)
 	task.Cluster.Mechanism, task.Timeless = "", r.Plan.Timeless()
+	if task.KeepOffsets = r.KeepsOffsets; !task.KeepOffsets {
+		task.Groups = append(task.Groups, chaos.CopierGroup)
+	}
 	return task
 }
 
