@@ -27,7 +27,7 @@ func newNode(dir string, n, first int) *node {
 	nd := &node{dir: filepath.Join(dir, fmt.Sprint("node-", n)), address: address(n)}
 	nd.args = []string{"serve", "--data", nd.dir, "--node-id", fmt.Sprint(n), "--listen", nd.address, "--controllers", fmt.Sprint(first, "@", address(first+3))}
 	for _, setting := range []string{
-		"remote.log.storage.url=" + storeURL(dir, first), "remote.log.manager.task.interval.ms=200", "remote.log.chunk.bytes=300",
+		"remote.log.storage.url=" + storeURL(dir, first), "remote.log.manager.task.interval.ms=200", "remote.log.chunk.bytes=300", "remote.backup.exclude.topics=*",
 		"log.cleaner.backoff.ms=100", "log.retention.check.interval.ms=200", "log.scrub.interval.ms=2000",
 		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 	} {
