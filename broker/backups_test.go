@@ -1,15 +1,19 @@
 package broker
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/config"
 	"odradek/broker/env/memenv"
 	"odradek/broker/share/state"
+	"odradek/broker/tier/backup"
 	"odradek/broker/tier/store"
 )
 
@@ -25,6 +29,26 @@ func TestBackupRequestsAreCounted(t *testing.T) {
 			if values[name] == 0 {
 				t.Errorf("after the first backup of a cluster without topics, %s is 0, want more", name)
 			}
+		}
+	})
+}
+
+func TestBackupNamesBrokerWithItsOwnStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := &testCluster{t: t, network: memenv.NewNet(), voters: "1@node1:9093,2@node2:9093,3@node3:9093", brokers: map[int]*Broker{}}
+		shared := &store.Memory{}
+		for i, s := range []store.Store{shared, shared, &store.Memory{}} {
+			c.store = s
+			c.start(i+1, []config.Property{{Key: "remote.log.storage.url", Value: "file:///bucket"}})
+		}
+		c.waitReady()
+		report, err := backup.Now(t.Context(), c.client(), backup.Options{}, nil)
+		if testutil.Must(t, err); !slices.Equal(report.Unshared, []int32{3}) {
+			t.Errorf("the nodes %v don't share the store, want node 3", report.Unshared)
+		}
+		if found := c.brokers[1].backupProblems(); len(found) != 1 || !strings.Contains(found[0].Detail, "don't share one store") {
+			t.Errorf("got the problems %+v, want only the store that is not shared", found)
 		}
 	})
 }

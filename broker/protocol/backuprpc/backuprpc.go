@@ -31,10 +31,12 @@ const (
 	Suspects Operation = 5
 	// Written returns the high watermarks of partitions that a broker leads. Release 0.8.0 lacks it.
 	Written Operation = 6
+	// Find reports whether a broker's store has a backup. Release 0.8.0 lacks it.
+	Find Operation = 7
 )
 
 // BetweenBrokers reports whether only brokers send the operation.
-func (o Operation) BetweenBrokers() bool { return Offsets <= o && o <= Written }
+func (o Operation) BetweenBrokers() bool { return Offsets <= o && o <= Find }
 
 // ErrUnsupported means that the broker has ignored a call.
 var ErrUnsupported = errors.New("the broker does not support backups: it is Kafka, or an older release of odradek")

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 
 	"odradek/broker/metadata"
@@ -24,6 +25,8 @@ type Report struct {
 	Dispensable []string `json:"dispensable"`
 	// Omitted names the secret settings that were left out.
 	Omitted []string `json:"omitted"`
+	// Unshared lists the brokers that don't find the backup, although their store has the same URL.
+	Unshared []int32 `json:"unshared,omitempty"`
 	// ReadBack confirms Options.ReadBack, which older releases ignore.
 	ReadBack bool `json:"read_back,omitempty"`
 }
@@ -65,10 +68,22 @@ func (r *Report) Lacking() []string {
 	return slices.DeleteFunc(slices.Concat(r.NotTiered, r.NotUploaded), func(name string) bool { return dispensable[name] })
 }
 
+// CheckShared returns an error if the brokers are known to use different stores under one URL.
+func (r *Report) CheckShared() error {
+	if len(r.Unshared) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the brokers don't share one store, so none has all records: the nodes %v don't find the backup that another has saved. "+
+		"Mount one network file system at the directory of remote.log.storage.url on all of them, or give them the same S3 endpoint", r.Unshared)
+}
+
 // Shortcomings describes what every backup will lack until the operator changes the configuration.
 func (r *Report) Shortcomings() (found []string) {
 	if lacking := r.Lacking(); len(lacking) > 0 {
 		found = append(found, DescribeLacking(lacking))
+	}
+	if err := r.CheckShared(); err != nil {
+		found = append(found, err.Error())
 	}
 	return found
 }

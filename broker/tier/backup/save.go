@@ -76,7 +76,7 @@ func (s *Service) save(ctx context.Context, o Options, pending *atomic.Int64) (*
 	}
 	s.schedulePruning(series, names, b)
 	report := newReport(series, b, before, uploads)
-	report.ReadBack = o.ReadBack
+	report.ReadBack, report.Unshared = o.ReadBack, s.findUnshared(ctx, img, findRequest{series, b.Name})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.shortcomings = report.Shortcomings()

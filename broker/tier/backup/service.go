@@ -290,6 +290,8 @@ func (s *Service) Handle(ctx context.Context, op backuprpc.Operation, body []byt
 		return serve(ctx, body, s.localSuspects)
 	case backuprpc.Written:
 		return serve(ctx, body, s.localWritten)
+	case backuprpc.Find:
+		return serve(ctx, body, s.findLocal)
 	}
 	return nil, fmt.Errorf("unknown backup operation %d: %w", op, kerr.UnsupportedVersion)
 }

@@ -180,7 +180,7 @@ func TestCallsNeedPermissions(t *testing.T) {
 		wantAllowed := func(client *kgo.Client, want ...backuprpc.Operation) {
 			t.Helper()
 			var got []backuprpc.Operation
-			for op := backuprpc.Describe; op <= backuprpc.Written; op++ {
+			for op := backuprpc.Describe; op <= backuprpc.Find; op++ {
 				resp, err := client.Broker(1).Request(t.Context(), backuprpc.Request(op, []byte("malformed")))
 				if err == nil {
 					_, err = backuprpc.Result(resp.(*kmsg.AlterReplicaLogDirsResponse))

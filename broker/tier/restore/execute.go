@@ -125,6 +125,9 @@ func checkStore(ctx context.Context, client *kgo.Client, s store.Store) (backup.
 	if err != nil {
 		return backup.Series{}, nil, fmt.Errorf("the target cluster can't write to its store: %w", err)
 	}
+	if err := report.CheckShared(); err != nil {
+		return backup.Series{}, nil, fmt.Errorf("in the target cluster, %w", err)
+	}
 	current, err := retried(ctx, func() (*backup.Backup, error) { return report.Series.Load(ctx, s, report.Name) })
 	if errors.Is(err, store.ErrNotFound) {
 		return backup.Series{}, nil, fmt.Errorf("this is not the target cluster's store, because it lacks that cluster's backup; %s: %w", advice, err)
