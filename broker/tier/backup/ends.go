@@ -75,6 +75,9 @@ type offsetSources struct {
 // find returns the backups to keep: covered, earlier, and the oldest one that still waits for uploads,
 // which is the next to be covered. Some of the names may be empty.
 func (o *offsetSources) find(ctx context.Context, s store.Store, p pruning) ([]Name, error) {
+	if p.newest.Summary().Groups == 0 {
+		return nil, nil
+	}
 	cached := o.written
 	o.written = map[Name]Ends{}
 	var waiting Name
