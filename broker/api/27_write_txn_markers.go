@@ -96,10 +96,14 @@ func (w *markerWriter) writeAll(req *kmsg.WriteTxnMarkersRequest, superseded fun
 		}
 		for _, topic := range marker.Topics {
 			leaderEpochs := wire.Numbers(&topic.UnknownTags)
+			id, hasID := wire.TopicID(&topic.UnknownTags)
+			local := w.img.Topic(topic.Topic)
 			for i, index := range topic.Partitions {
 				switch {
 				case superseded():
 					w.codes.set(position, kerr.RequestTimedOut.Code)
+				case hasID && local != nil && local.ID != id:
+					w.codes.set(position, kerr.UnknownTopicOrPartition.Code)
 				case i < len(leaderEpochs) && electedSince(w.h.Controller.Image().Topic(topic.Topic), index, leaderEpochs[i]):
 					w.codes.set(position, kerr.NotLeaderForPartition.Code)
 				default:

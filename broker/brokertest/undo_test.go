@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	_ "odradek/broker/base/invariant/strict" // a failover would hide a violation
@@ -21,6 +22,7 @@ import (
 	"odradek/broker/protocol/admintest"
 	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
+	"odradek/broker/wire"
 )
 
 // undoCluster has three nodes and the topic t, which a test deletes and restores.
@@ -183,6 +185,57 @@ func TestUndoEndsOpenTransactions(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The partition has no leader between the first restore and the next deletion or rename.
+func TestUndoKeepsACommitThroughASecondDeletion(t *testing.T) {
+	for name, again := range map[string]func(*undoCluster){
+		"deletion": func(c *undoCluster) {
+			c.must(nil, c.restore("t"))
+			c.delete()
+			c.must(nil, c.restore("t"))
+		},
+		"rename": func(c *undoCluster) {
+			c.must(nil, c.restore("old"))
+			c.must(nil, c.replace("t"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T) {
+				c := &undoCluster{t: t, Cluster: start(t, brokertest.Nodes(3))}
+				c.create(1)
+				producer, only := c.client(kgo.TransactionalID("id")), c.Leader("t", 0)
+				c.must(nil, producer.BeginTransaction())
+				produce(t, producer, "commits")
+				c.delete()
+				c.must(nil, producer.EndTransaction(t.Context(), kgo.TryCommit))
+				time.Sleep(time.Second)
+				c.must(nil, only.Shutdown())
+				time.Sleep(15 * time.Second)
+				again(c)
+				c.startNodes(int(only.ID))
+				c.expect("t", "0:commits")
+			})
+		})
+	}
+}
+
+func TestNewerTopicRejectsAMarkerForTheDeletedOne(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		c.recreate()
+		time.Sleep(time.Second)
+		deleted, err := metadata.ParseID(c.id)
+		c.must(nil, err)
+		topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: "t", Partitions: []int32{0}}
+		wire.SetTopicID(&topic.UnknownTags, deleted)
+		req := &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{Committed: true, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{topic}}}}
+		resp, err := req.RequestWith(t.Context(), c.client().Broker(int(c.Leader("t", 0).ID)))
+		c.must(nil, err)
+		if err := kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			t.Errorf("got %v, want UNKNOWN_TOPIC_OR_PARTITION, so that the coordinator waits for the deletion and stores the outcome", err)
+		}
+	})
 }
 
 func TestUndoRestoresAnEmptyPartitionAfterAPowerLoss(t *testing.T) {

@@ -20,11 +20,15 @@ func (p *Partition) endKeptTransactions(now time.Time) error {
 	lastEpoch, end := topic.Partition(p.index).LeaderEpoch, p.log.EndOffset()
 	for _, producer := range p.log.Producers() {
 		mirrored := p.settings.Mirror && producer.ID >= commitlog.ForeignProducers // its marker is copied
-		if producer.TxnStartOffset < 0 || mirrored || p.epochFrom(producer.TxnStartOffset, end) > lastEpoch {
+		if producer.TxnStartOffset < 0 || mirrored {
+			continue
+		}
+		startEpoch := p.epochFrom(producer.TxnStartOffset, end)
+		if startEpoch > lastEpoch {
 			continue
 		}
 		marker := record.Marker{Type: record.ControlAbort, CoordinatorEpoch: max(producer.CoordinatorEpoch, 0)}
-		committed := topic.Committed(producer.ID, producer.Epoch)
+		committed := topic.Committed(p.index, startEpoch, producer.ID, producer.Epoch)
 		if committed {
 			marker.Type = record.ControlCommit
 		}

@@ -41,7 +41,7 @@ func (p *Plan) keepWindow(topic *metadata.Topic) time.Duration {
 // kept.
 func (p *Plan) keepTopic(topic *metadata.Topic, hasObjects, renaming bool) {
 	previous := kept.Find(p.Image(), topic.ID)
-	carriedOver := previous.CarryOverRecords()
+	carriedOver := append(previous.CarryOverRecords(), previous.InheritedOutcomeRecords()...)
 	p.addAll(previous.ForgetRecords())
 	window := p.keepWindow(topic)
 	if hasObjects {

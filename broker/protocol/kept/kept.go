@@ -14,6 +14,7 @@
 //	partition/N     a Partition as JSON
 //	config/KEY      a setting
 //	txn/ID/EPOCH    "commit" or "abort": the outcome of a transaction that ended after the deletion
+//	earlier/N/...   the outcomes of the topic's earlier deletions; see outcomes.go
 //	restored.ms     set once the topic exists again
 //	renamed         set if one batch has deleted and restored it; see rename.go
 //	displaced.from  the name that it has ceded to a restored topic
@@ -135,11 +136,13 @@ func (t Topic) number(key string) int64 {
 
 // Partition returns the state of a partition, which has no replicas if it is unknown.
 func (t Topic) Partition(index int32) (p Partition) {
-	if json.Unmarshal([]byte(t.keys[fmt.Sprint("partition/", index)]), &p) != nil {
+	if json.Unmarshal([]byte(t.keys[partitionKey(index)]), &p) != nil {
 		return Partition{}
 	}
 	return p
 }
+
+func partitionKey(index int32) string { return fmt.Sprint("partition/", index) }
 
 // Configs returns a copy of a kept topic's settings.
 func (t Topic) Configs() map[string]string {
@@ -150,34 +153,6 @@ func (t Topic) Configs() map[string]string {
 		}
 	}
 	return configs
-}
-
-// Outcome is the end of a transaction whose markers may not have reached a deleted topic.
-type Outcome struct {
-	ProducerID int64
-	// Epoch is the producer epoch of the transaction's records.
-	Epoch     int16
-	Committed bool
-}
-
-func (o Outcome) key() string { return fmt.Sprintf("txn/%d/%d", o.ProducerID, o.Epoch) }
-
-// Committed reports whether a transaction that is open in the topic's logs is known to have committed.
-func (t Topic) Committed(producerID int64, epoch int16) bool {
-	return t.keys[Outcome{ProducerID: producerID, Epoch: epoch}.key()] == "commit"
-}
-
-// OutcomeRecord returns the record that stores an outcome, or nil if none is needed. Transactions
-// of version 1 share an epoch. The first outcome counts, because the later transactions have started
-// after the deletion.
-func (t Topic) OutcomeRecord(o Outcome) metadata.Record {
-	switch {
-	case !t.IsKept(), t.keys[o.key()] != "":
-		return nil
-	case o.Committed:
-		return t.set(o.key(), "commit")
-	}
-	return t.set(o.key(), "abort")
 }
 
 // KeepRecords returns the records that keep a topic, whose earlier deletion must have been forgotten.
@@ -196,7 +171,7 @@ func KeepRecords(topic *metadata.Topic, configs map[string]string, partitions []
 // PartitionRecord returns the record that stores the state of a partition.
 func (t Topic) PartitionRecord(index int32, p Partition) metadata.Record {
 	text, _ := json.Marshal(p) // it has only numbers
-	return t.set(fmt.Sprint("partition/", index), string(text))
+	return t.set(partitionKey(index), string(text))
 }
 
 // RestoreRecords returns the records that mark the topic as restored.

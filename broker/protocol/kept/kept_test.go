@@ -3,6 +3,7 @@ package kept
 import (
 	"maps"
 	"reflect"
+	"slices"
 	"testing"
 
 	"odradek/broker/metadata"
@@ -32,11 +33,48 @@ func TestStoredFormat(t *testing.T) {
 	if got := b.Image().Config(metadata.ConfigResource{Type: 72, Name: "AQAAAAAAAAAAAAAAAAAAAA"}); !maps.Equal(got, golden) {
 		t.Errorf("stored %v, want %v", got, golden)
 	}
-	if k = apply(k.RestoreRecords(6)...); k.keys["restored.ms"] != "6" || k.IsKept() || len(k.Configs()) > 0 || !k.Committed(4, 2) || !reflect.DeepEqual(k.Partition(0), partition) {
+	if k = apply(k.RestoreRecords(6)...); k.keys["restored.ms"] != "6" || k.IsKept() || len(k.Configs()) > 0 || !k.Committed(0, 6, 4, 2) || !reflect.DeepEqual(k.Partition(0), partition) {
 		t.Errorf("after the restore, got %v; want the outcomes and the partition without the settings", k.keys)
 	}
 	if k = apply(k.ForgetRecords()...); k.Exists() {
 		t.Errorf("%v remains after the topic was forgotten", k.keys)
+	}
+}
+
+func TestLaterDeletionsInheritOutcomes(t *testing.T) {
+	topic, b := &metadata.Topic{ID: metadata.UUID{1}, Name: "t"}, metadata.NewBuilder(metadata.NewImage())
+	remove := func(leaderEpochs []int32, outcomes ...Outcome) {
+		var partitions []Partition
+		for _, epoch := range leaderEpochs {
+			partitions = append(partitions, Partition{LeaderEpoch: epoch})
+		}
+		previous := Find(b.Image(), topic.ID)
+		records := slices.Concat(previous.ForgetRecords(), KeepRecords(topic, nil, partitions, 5, 9), previous.InheritedOutcomeRecords())
+		for _, o := range outcomes {
+			records = append(records, Topic{topic.ID, golden}.OutcomeRecord(o))
+		}
+		for _, r := range records {
+			if err := b.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	remove([]int32{1}, Outcome{7, 0, true})
+	remove([]int32{2})
+	remove([]int32{3, 1}, Outcome{7, 0, false}, Outcome{8, 0, true})
+	remove([]int32{5, 2}, Outcome{7, 0, true})
+	k := Find(b.Image(), topic.ID)
+	if k.keys["earlier/0/txn/7/0"] != "commit" || k.keys["earlier/1/partition/0"] != "3" {
+		t.Errorf("stored %v, want the outcomes and the leader epochs of the first and the third deletion", k.keys)
+	}
+	for _, test := range []struct {
+		index, leaderEpoch int32
+		producerID         int64
+		want               bool
+	}{{0, 1, 7, true}, {0, 3, 7, false}, {0, 4, 7, true}, {1, 0, 7, false}, {0, 0, 8, true}, {0, 4, 8, false}} {
+		if got := k.Committed(test.index, test.leaderEpoch, test.producerID, 0); got != test.want {
+			t.Errorf("%+v: committed is %v", test, got)
+		}
 	}
 }
 

@@ -68,6 +68,8 @@
 //	0x6f6472  broker/wire.numbersTag, since 0.2.0
 //	          ListOffsets, WriteTxnMarkers: a list of numbers: for consumer lag in
 //	          ListOffsets, and leader epochs in WriteTxnMarkers
+//	0x746964  broker/wire.topicIDTag, since 0.9.0
+//	          WriteTxnMarkers: the ID of the topic that has the name at the coordinator
 //	0x6d6972  broker/protocol/placed.tag, since 0.2.0
 //	          Produce (Alter or ClusterAction on the cluster): the offsets that mirrored
 //	          batches have in the source cluster, and must keep

@@ -245,6 +245,7 @@ func (s *Sender) newRequest(batches []nodeBatch) *kmsg.WriteTxnMarkersRequest {
 			last := &m.Topics[len(m.Topics)-1]
 			last.Partitions = append(last.Partitions, each.Index)
 		}
+		attachTopicIDs(m.Topics, s.cfg.Image())
 		if !p.ending.Bumped {
 			attachLeaderEpochs(m.Topics, s.cfg.Image())
 		}
@@ -255,6 +256,16 @@ func (s *Sender) newRequest(batches []nodeBatch) *kmsg.WriteTxnMarkersRequest {
 		req.Markers = append(req.Markers, m)
 	}
 	return req
+}
+
+// attachTopicIDs adds each topic's ID in a tagged field. Otherwise a newer topic of the name could
+// accept the marker before this node knows of the deletion, and so stores no outcome for it.
+func attachTopicIDs(topics []kmsg.WriteTxnMarkersRequestMarkerTopic, img *metadata.Image) {
+	for i := range topics {
+		if topic := img.Topic(topics[i].Topic); topic != nil {
+			wire.SetTopicID(&topics[i].UnknownTags, topic.ID)
+		}
+	}
 }
 
 // attachLeaderEpochs adds each partition's leader epoch in a tagged field. A node that has lost and

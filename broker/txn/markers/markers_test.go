@@ -17,6 +17,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/txn"
+	"odradek/broker/wire"
 )
 
 // testNode leads all partitions of topic t except t-2, which has no leader. The test sets the
@@ -43,7 +44,9 @@ func (h *testNode) local(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.Write
 				h.requests = append(h.requests, fmt.Sprintf("%s-%d v%d", topic.Topic, index, m.TransactionVersion))
 				part := kmsg.NewWriteTxnMarkersResponseMarkerTopicPartition()
 				part.Partition = index
-				if left := h.responses[index]; len(left) > 0 {
+				if id, _ := wire.TopicID(&topic.UnknownTags); id != h.image.Topic("t").ID {
+					part.ErrorCode = kerr.UnknownTopicOrPartition.Code
+				} else if left := h.responses[index]; len(left) > 0 {
 					part.ErrorCode = left[0].Code
 					h.responses[index] = left[1:]
 				}
