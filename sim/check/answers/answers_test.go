@@ -604,7 +604,7 @@ func TestDepartedMemberIsNotListed(t *testing.T) {
 
 // A member that does not release revoked partitions must be removed in time.
 func TestMembersMustReleaseOrBeRemoved(t *testing.T) {
-	for _, event := range []string{"fenced", "reloaded", "none"} {
+	for _, event := range []string{"fenced", "reloaded", "unwritable", "none"} {
 		c := newCluster(t)
 		beat := func(at float64, code int16, told ...int32) {
 			resp := &kmsg.StreamsGroupHeartbeatResponse{ErrorCode: code, MemberEpoch: 3, StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{}}
@@ -629,9 +629,9 @@ func TestMembersMustReleaseOrBeRemoved(t *testing.T) {
 			continue
 		}
 		from := 8.0
-		if event == "reloaded" { // the timeout starts again
+		if failure := map[string]*kerr.Error{"reloaded": kerr.NotCoordinator, "unwritable": kerr.CoordinatorNotAvailable}[event]; failure != nil { // the timeout starts again
 			c.exchange(1, 7.5, &kmsg.OffsetCommitRequest{Group: "g"}, &kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{
-				{Topic: "t", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.NotCoordinator.Code}}}}})
+				{Topic: "t", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: failure.Code}}}}})
 			for ; from < 13; from++ {
 				beat(from, 0)
 			}

@@ -18,7 +18,9 @@ type revocations struct {
 	*Answers
 	of map[member]*memberState
 	// reloaded holds the time at which each shard last returned NOT_COORDINATOR. A shard whose append
-	// has failed does so and loads its log again, which restarts the timeouts of its groups.
+	// has failed does so and loads its log again, which restarts the timeouts of its groups. So does
+	// COORDINATOR_NOT_AVAILABLE: a shard that can't append can't remove a member, and tries again
+	// after another timeout.
 	reloaded map[shard]int64
 }
 
@@ -62,7 +64,7 @@ func (r *revocations) shardOf(e *requests.Exchange, group string) shard {
 }
 
 func (r *revocations) noteReload(e *requests.Exchange, group string, code int16) {
-	if code == kerr.NotCoordinator.Code {
+	if code == kerr.NotCoordinator.Code || code == kerr.CoordinatorNotAvailable.Code {
 		r.reloaded[r.shardOf(e, group)] = e.Answered
 	}
 }
