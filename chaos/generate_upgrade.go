@@ -11,6 +11,10 @@ import (
 func WithVersions(p Plan) Plan {
 	gen := &generator{r: Stream(p.Seed, "faults/versions"), cluster: &p.Cluster, end: p.Phases.FaultsEnd()}
 	p.Schedule = slices.Clone(p.Schedule)
+	p.Side.Renewers = slices.Clone(p.Side.Renewers)
+	for i := range p.Side.Renewers {
+		p.Side.Renewers[i].Appends = false // Release 0.8.0 holds no producers.
+	}
 	upgraded := p.Phases.Calm
 	for _, number := range gen.r.Perm(p.Cluster.Nodes) {
 		upgraded = min(upgraded+millis(between(gen.r, 200, 3000)), gen.end)

@@ -281,6 +281,9 @@ type Renewer struct {
 	// Replaces makes it create and use a newer topic after the first deletion, which the restored one
 	// then replaces. It needs RestoresAfter.
 	Replaces bool `json:"replaces,omitempty"`
+	// Appends makes it replace the topic only once, and append the newer topic's records to it while a
+	// producer keeps running. It needs Replaces.
+	Appends bool `json:"appends,omitempty"`
 }
 
 // RenewalsMax is the maximum number of times that a renewer creates its topic.
@@ -298,6 +301,8 @@ func (r *Renewer) check(c *Cluster) error {
 		return fmt.Errorf("restores_after must be between 0 and 1m, got %s", r.RestoresAfter)
 	case r.Replaces && r.RestoresAfter == 0:
 		return fmt.Errorf("replaces needs restores_after, got %s", r.RestoresAfter)
+	case r.Appends && !r.Replaces:
+		return fmt.Errorf("appends needs replaces, got %t", r.Replaces)
 	case c.topic(r.Topic.Name) != nil:
 		return fmt.Errorf("topic %q already exists in cluster.topics", r.Topic.Name)
 	case r.Topic.FirstOffset != 0:

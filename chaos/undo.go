@@ -31,9 +31,11 @@ func generateUndo(p *Plan) {
 		return
 	}
 	candidate := p.clone()
-	candidate.Side.Renewers = append(candidate.Side.Renewers, Renewer{
+	renewer := Renewer{
 		Topic: p.Cluster.similarTopic(undoTopic, between(r, 1, 3)), Lasts: millis(between(r, 1000, 6000)), RestoresAfter: millis(between(r, 50, 5000)),
 		Replaces: r.IntN(2) == 0,
-	})
+	}
+	renewer.Appends = renewer.Replaces && r.IntN(2) == 0
+	candidate.Side.Renewers = append(candidate.Side.Renewers, renewer)
 	p.adopt(candidate)
 }

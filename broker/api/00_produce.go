@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 	"odradek/broker/record"
 	"odradek/broker/replica"
@@ -81,12 +82,19 @@ func (p *pendingProduce) collectParts(ctx context.Context, parts []producedPart)
 				topicErr = kerr.UnknownTopicID // the producer looks up the name again
 			}
 		}
+		held := topicErr == nil && kept.IsHeld(img, topic.Name) && c.ClientID != changes.AppendClientID
 		for i := range req.Topics[t].Partitions {
 			at := p.next
 			p.next++
 			partition, err := p.checkPartition(&req.Topics[t].Partitions[i], topic, topicErr)
 			if err != nil {
 				p.done(at, failedAppend(err))
+				continue
+			}
+			if held {
+				result := failedAppend(kerr.NotEnoughReplicas) // All clients retry this error.
+				result.Reason = "odradek undo holds this topic's producers until it has appended the earlier records."
+				p.done(at, result)
 				continue
 			}
 			if p.h.Schemas != nil {

@@ -16,6 +16,7 @@ import (
 	"odradek/broker/loggers"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/changes"
+	"odradek/broker/protocol/kept"
 	"odradek/broker/quota"
 )
 
@@ -94,7 +95,13 @@ func (h *Handler) autoCreate(c call, name string) error {
 		return kerr.TopicAuthorizationFailed
 	}
 	if img := h.Controller.Image(); !isRestoring(img) {
-		h.createInBackground(h.newTopic(name, img), h.quotaEntity(c), c.actor(), c.budgetClient())
+		topic := h.newTopic(name, img)
+		// Producers keep a topic's number of partitions for minutes. If it differed from that of a
+		// deleted topic, they would misplace their keys after an undo.
+		if deleted := kept.Latest(img, name); deleted.Exists() && !isInternal(name) && name != metadata.SchemasTopic {
+			topic.NumPartitions = deleted.Partitions()
+		}
+		h.createInBackground(topic, h.quotaEntity(c), c.actor(), c.budgetClient())
 	}
 	return kerr.UnknownTopicOrPartition
 }

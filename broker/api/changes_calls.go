@@ -59,6 +59,10 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 		result = h.keptTopics(c, img, listing)
 	case op == changes.OpReplace && img.Level() < metadata.Level46:
 		err = callErrorf(kerr.UnsupportedVersion, "a topic can be replaced once the upgrade is finalized (odradek cluster upgrade finalize)")
+	case op == changes.OpHold && json.Unmarshal(body, &target) == nil:
+		err = h.changeHold(ctx, c, target)
+	case op == changes.OpDestination && json.Unmarshal(body, &target) == nil:
+		result, err = h.describeDestination(c, img, target)
 	case slices.Contains([]backuprpc.Operation{changes.OpRestore, changes.OpErase, changes.OpReplace, changes.OpAppended, changes.OpClaim}, op) && json.Unmarshal(body, &target) == nil:
 		err = h.changeKept(ctx, c, op, target)
 	default:
@@ -70,10 +74,10 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 // callBytesMax limits the body of a call, which has a few names.
 const callBytesMax = 16 << 10
 
-// These limit what a client can store in the metadata with a claim, which has an offset for each of up
-// to 10,000 partitions.
+// These limit what a client can store in the metadata with a claim, which has two offsets for each of
+// up to 10,000 partitions.
 const (
-	claimBytesMax      = 256 << 10
+	claimBytesMax      = 512 << 10
 	claimOwnerBytesMax = 64
 )
 
@@ -189,6 +193,10 @@ func (h *Handler) changeKept(ctx context.Context, c call, op backuprpc.Operation
 	case !erase:
 		req.RestoreAs, req.Origin.Action = target.Name, changes.Restore
 	}
+	return h.sendHistory(ctx, req)
+}
+
+func (h *Handler) sendHistory(ctx context.Context, req *history.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, defaultRequestTimeout)
 	defer cancel()
 	defer meterOf(ctx).pause()()

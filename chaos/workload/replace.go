@@ -73,27 +73,44 @@ func nameOtherThan(ctx context.Context, client *kgo.Client, topicID [16]byte, fo
 // sendByID makes one attempt to write the nth record. A producer that looked up the topic by name
 // would leave it unknown which of the two topics must have the record.
 func (r *renewer) sendByID(ctx context.Context, client *kgo.Client, as *Process, topicID [16]byte, n int) {
+	leader, partition := findLeader(ctx, client, topicID, n)
+	if leader == nil {
+		return
+	}
+	value := as.Name + "-" + strconv.Itoa(n)
+	id := as.invoke(history.Event{Op: history.Send, Topic: r.plan.Topic.Name, Partition: -1, Value: value, Acks: history.AcksAll})
+	sent, err := produceOnce(ctx, leader, topicID, partition, value)
+	as.delivered(id, sent, err)
+}
+
+// findLeader returns the partition for a topic's nth record, and its leader, or nil if that is unknown.
+func findLeader(ctx context.Context, client *kgo.Client, topicID [16]byte, n int) (*kgo.Broker, int32) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	described, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{TopicID: topicID}}}).RequestWith(ctx, client)
 	if err != nil || len(described.Topics) != 1 || len(described.Topics[0].Partitions) == 0 {
-		return
+		return nil, 0
 	}
 	partition := described.Topics[0].Partitions[n%len(described.Topics[0].Partitions)]
 	if partition.Leader < 0 {
-		return
+		return nil, 0
 	}
-	value := as.Name + "-" + strconv.Itoa(n)
+	return client.Broker(int(partition.Leader)), partition.Partition
+}
+
+// produceOnce sends a value without retries, and returns its partition and offset.
+func produceOnce(ctx context.Context, leader *kgo.Broker, topicID [16]byte, partition int32, value string) (*kgo.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.Topics = -1, []kmsg.ProduceRequestTopic{{TopicID: topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition.Partition, Records: singleBatch(padded(value, renewValue))}}}}
-	id := as.invoke(history.Event{Op: history.Send, Topic: r.plan.Topic.Name, Partition: -1, Value: value, Acks: history.AcksAll})
-	sent := &kgo.Record{Partition: partition.Partition}
-	resp, err := req.RequestWith(ctx, client.Broker(int(partition.Leader)))
+	req.Acks, req.Topics = -1, []kmsg.ProduceRequestTopic{{TopicID: topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: singleBatch(padded(value, renewValue))}}}}
+	sent := &kgo.Record{Partition: partition}
+	resp, err := req.RequestWith(ctx, leader)
 	if err == nil {
 		result := resp.Topics[0].Partitions[0]
 		sent.Offset, err = result.BaseOffset, kerr.ErrorForCode(result.ErrorCode)
 	}
-	as.delivered(id, sent, err)
+	return sent, err
 }
 
 // singleBatch encodes a value as a batch without a producer ID.

@@ -26,6 +26,9 @@ func (r *renewer) undo(ctx context.Context) error {
 	after := func(mean chaos.Duration) time.Duration {
 		return min(time.Duration((0.5+r.random.Float64())*float64(mean)), time.Until(r.until)-renewMargin)
 	}
+	if r.plan.Appends {
+		return r.appendNewer(ctx, each, after(r.plan.Lasts), after(r.plan.Lasts))
+	}
 	newer, displaced := r.incarnation(2), r.plan.Topic
 	if r.plan.Replaces { // before any other restore, a delayed copy of which could take the name first
 		err := r.writeAndRemove(ctx, each, after(chaos.Duration(time.Until(r.until)/4)))

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
@@ -138,8 +139,9 @@ var permissionCases = []permissionCase{
 
 var (
 	replaceSetup = []string{"topic create t", "topic delete t", "topic create t", "produce t"}
-	appendSetup  = append(slices.Clip(replaceSetup), "undo --topic t --replace --execute")
-	unevenSetup  = []string{"topic create t --replica-assignment 1,1,1,1 --if-not-exists"}
+	// The line "exchange" has the effect of an interrupted --replace.
+	appendSetup = append(slices.Clip(replaceSetup), "exchange")
+	unevenSetup = []string{"topic create t --replica-assignment 1,1,1,1 --if-not-exists"}
 )
 
 // securedSite has clusters whose users are admin, a super user, and user0, user1 and so on.
@@ -261,7 +263,11 @@ func TestCommandsNeedExactlyTheirListedPermissions(t *testing.T) {
 			s.start("", cmp.Or(test.nodes, 1))
 			s.allow("", grants, 0, len(grants)+1)
 			for _, line := range test.setup {
-				s.admin(line)
+				if line == "exchange" {
+					exchangeOnly(t, s.clusters[""], "t", kgo.SASL(plain.Auth{User: "admin", Pass: "p"}.AsMechanism()))
+				} else {
+					s.admin(line)
+				}
 			}
 			line := test.line
 			if before, after, found := strings.Cut(line, "LAST"); found {

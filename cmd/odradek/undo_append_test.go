@@ -13,9 +13,25 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/changes"
 )
 
 const appendToT = "undo --topic t --append --execute"
+
+// exchangeOnly leaves what a --replace does that is interrupted for long: the deleted topic has its
+// name back, the newer one is not appended, and no producer is held.
+func exchangeOnly(t *testing.T, c *brokertest.Cluster, topic string, options ...kgo.Opt) {
+	t.Helper()
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.Bootstrap()...))...)
+	testutil.Must(t, err)
+	defer client.Close()
+	all, err := changes.CallAny[[]changes.KeptTopic](t.Context(), client, changes.OpKept, changes.KeptQuery{Live: true})
+	testutil.Must(t, err)
+	deleted := all[slices.IndexFunc(all, func(k changes.KeptTopic) bool { return k.Name == topic && k.DisplacedFrom == "" })]
+	_, err = changes.CallAny[any](t.Context(), client, changes.OpReplace, changes.Target{TopicID: deleted.ID, Name: topic})
+	testutil.Must(t, err)
+	testutil.Eventually(t, "the restored topic to have a leader", func() bool { return c.Leader(topic, 0) != nil })
+}
 
 func TestAppendKeepsPartitionNumbersOnlyIfTheKeysAgree(t *testing.T) {
 	t.Parallel()
@@ -51,7 +67,7 @@ func TestAppendKeepsPartitionNumbersOnlyIfTheKeysAgree(t *testing.T) {
 		runSteps(t, c, []step{{line: "topic delete " + test.topic}, {line: fmt.Sprint("topic create -p ", partitions, " ", test.topic)}})
 		write(test.topic, test.prefix, test.newer)
 		appendAll := "undo --append --execute --topic " + test.topic
-		runSteps(t, c, []step{{line: "undo --replace --execute --topic " + test.topic}})
+		exchangeOnly(t, c, test.topic)
 		if test.want == "" {
 			runSteps(t, c, []step{{line: appendAll, want: "Choose it with --partitioner", fails: true}})
 			appendAll += " --partitioner keep"
@@ -79,8 +95,8 @@ func displaceTwoRecords(t *testing.T, flagsOfB string, settings ...string) *brok
 		{line: "topic create t -p 2"},
 		{line: "produce t --partition 0", input: "a\n"},
 		{line: "produce t --partition 1 " + flagsOfB, input: "b\n"},
-		{line: "undo --topic t --replace --execute"},
 	})
+	exchangeOnly(t, c, "t")
 	return c
 }
 
@@ -152,8 +168,7 @@ func TestAppendWritesOnlyToTheRestoredTopic(t *testing.T) {
 		{line: "topic create t"},
 		{line: "produce t", input: "c\n"},
 		{line: appendToT + " --force", want: "deleted again … --topic=t --replace", fails: true},
-		{line: "undo --topic=t --replace --execute"},
-		{line: appendToT, want: "Done"},
+		{line: "undo --topic=t --replace --execute", want: "Done"},
 		{line: "consume t --until end --partition 0", want: "a\nc\n"},
 	})
 }

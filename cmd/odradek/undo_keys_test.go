@@ -52,7 +52,7 @@ func replaceKeyed(t *testing.T, old, newer []keyedWrite) *brokertest.Cluster {
 	write(old)
 	runSteps(t, c, []step{{line: "topic delete t"}, {line: "topic create t -p 4"}})
 	write(newer)
-	runSteps(t, c, []step{{line: "undo --topic t --replace --execute"}})
+	exchangeOnly(t, c, "t")
 	return c
 }
 
@@ -90,8 +90,8 @@ func TestAppendKeepsTheOrderOfKeysInAGrownTopic(t *testing.T) {
 		}
 		runSteps(t, c, []step{{line: appendToT, want: "Done"}})
 		expectKeysIntact(t, c, 160)
-		if got := strings.Count(step{line: "consume t --until end"}.run(t, c).stdout, "\n"); got >= 160+35 {
-			t.Errorf("got %d records, want 160, and fewer than the 35 of one MiB repeated", got)
+		if got := strings.Count(step{line: "consume t --until end"}.run(t, c).stdout, "\n"); got != 160 {
+			t.Errorf("got %d records, want each of the 160 once", got)
 		}
 	}
 }

@@ -103,20 +103,13 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "produce t", input: "new\nnewer\n"},
 		{line: "doctor", want: "idle (since created again … MiB of disk space … odradek undo --topic 'idle|t' --replace"},
 		{line: "undo --topic t --execute", want: "as t-restored … --replace … !delete it"},
-		{line: "undo --topic .* --replace", want: "Rename topic t-restored to t … which has 2 records … --topic t --append … Nothing was changed"},
-		{line: "undo --topic .* --replace --execute", want: "Done … has the 2 records"},
-		{line: "topic --list", want: "_odradek-replaced- … !t-replaced- … !t-restored"},
+		{line: "undo --topic .* --replace", want: "Rename topic t-restored to t … which has 2 records … Append the records … Nothing was changed"},
+		{line: "undo --topic .* --replace --execute", want: "Done … Appended 2 records to t"},
 		{line: "undo --topic .* --replace --execute", want: "no deleted topic", fails: true},
-	})
-	if r := execute(t, "", "doctor", "--bootstrap-server", c.Bootstrap()[0]); r.code != 1 || !strings.Contains(r.stdout, "--append") {
-		t.Errorf("doctor: got exit code %d and %q, want 1 and the pending append", r.code, r.stdout)
-	}
-	runSteps(t, c, []step{
-		{line: "undo --topic t --append", want: "Append the 2 records … Nothing was changed"},
-		{line: "undo --topic t --append --execute", want: "Done"},
-		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
+		{line: "undo --topic t --append --execute", want: "appended already"},
+		{line: "undo --topic other --append --execute", want: "nothing to append", fails: true},
 		{line: "doctor", want: "!--append"},
-		{line: "topic --list", want: "!-replaced-"},
+		{line: "topic --list", want: "!-replaced- … !t-restored"},
 		{line: "consume t --until end", want: "old\nnew\nnewer\n … !newer\nnew"},
 	})
 }
@@ -134,11 +127,9 @@ func TestUndoKeepsTheOriginalOfATopicThatWasDeletedTwice(t *testing.T) {
 	since := nextMillisecond()
 	deleteTwice("u")
 	runSteps(t, c, []step{
-		{line: "undo --replace --execute --since " + since, want: "undo --topic u --replace", fails: true},
-		{line: "undo --topic u --replace --execute", want: "as _odradek-replaced- … Done"},
+		{line: "undo --replace --execute --since " + since, want: "as _odradek-replaced- … Done"},
 		{line: "undo --topic t --replace --execute", want: "--force", fails: true},
-		{line: "undo --topic t --replace --execute --force", want: "deleted more than once … Done … --topic t --append"},
-		{line: "undo --topic t|u --append --execute"},
+		{line: "undo --topic t --replace --execute --force", want: "deleted more than once … Done"},
 	})
 	for _, topic := range []string{"t", "u"} {
 		runSteps(t, c, []step{
@@ -151,19 +142,20 @@ func TestUndoKeepsTheOriginalOfATopicThatWasDeletedTwice(t *testing.T) {
 func TestAppendStartsOnlyIfItCanFinish(t *testing.T) {
 	t.Parallel()
 	const appendAll = "undo --topic t --append --execute --force"
-	runSteps(t, newSite(t, brokertest.Topic("t", 1, "max.message.bytes=1000", "cleanup.policy=compact")).cluster, []step{
+	c := newSite(t, brokertest.Topic("t", 1, "max.message.bytes=1000", "cleanup.policy=compact")).cluster
+	runSteps(t, c, []step{
 		{line: "topic delete t"},
 		{line: "topic create t"},
 		{line: "produce t", input: "small\n" + strings.Repeat("x", 2000) + "\n"},
-		{line: "undo --topic t --replace --execute"},
+		{line: "undo --topic t --replace --execute", want: "because of the conflicts", fails: true},
+		{line: "undo --topic t --replace --execute --force", want: "max.message.bytes= … stay held", fails: true},
 		{line: appendAll, want: "max.message.bytes=", fails: true},
 		{line: "config alter topic t max.message.bytes=3000"},
 		{line: "acl add --allow-principal User:ANONYMOUS --operation read --operation write -t t"},
 		{line: appendAll, want: "permission Delete", fails: true},
 		{line: "acl add --allow-principal User:ANONYMOUS --operation delete -t t"},
-		{line: "undo --topic t --append --execute", want: "permission DescribeConfigs", fails: true},
+		{line: "undo --topic t --append --execute", want: "because of the conflicts", fails: true},
 		{line: "consume t --until end", want: "!small"},
-		{line: "acl add --allow-principal User:ANONYMOUS --operation all -t t"},
 		{line: appendAll, want: "without a key … Done"},
 		{line: "consume t --until end", want: "small\nxxx"},
 	})
@@ -180,13 +172,15 @@ func TestUndoSurvivesToolsThatDeleteUnknownTopics(t *testing.T) {
 		{line: "produce t", input: "b\n"},
 		{line: "undo --topic t --execute"},
 		{line: prune, want: "t-restored: not deleted … No changes"},
-		{line: "undo --topic t --replace --execute"},
+	})
+	exchangeOnly(t, c, "t")
+	runSteps(t, c, []step{
 		{line: prune, want: "has yet to append its records to t … No changes"},
 		{line: "topic delete t"},
 		{line: prune, want: "create topic t"},
 		{line: "produce t", input: "c\n"},
-		{line: "undo --topic t --replace --execute"},
 	})
+	exchangeOnly(t, c, "t")
 	// The older of the two renamed topics is deleted, but its records must still come first.
 	first := regexp.MustCompile(`\S+-replaced-[0-9a-f]+`).FindString(step{line: "undo --topic t --append"}.run(t, c).stdout)
 	runSteps(t, c, []step{{line: "topic delete " + first}})
@@ -196,7 +190,7 @@ func TestUndoSurvivesToolsThatDeleteUnknownTopics(t *testing.T) {
 	runSteps(t, c, []step{
 		{line: "undo --topic t --append", want: "Restore topic " + first + " … Nothing was changed"},
 		{line: "undo --topic t --append --execute", want: "Done"},
-		{line: "undo --topic t --append --execute", want: "nothing to append", fails: true},
+		{line: "undo --topic t --append --execute", want: "appended already"},
 		{line: "doctor", want: "!--append"},
 		{line: "topic --list", want: "!-replaced-"},
 		{line: "consume t --until end", want: "a\nb\nc\n … !c\nb … !c\nc"},
@@ -206,7 +200,8 @@ func TestUndoSurvivesToolsThatDeleteUnknownTopics(t *testing.T) {
 func TestAppendIsNotRepeatedIfOnlyTheDeletionFailed(t *testing.T) {
 	t.Parallel()
 	c := brokertest.Start(t, brokertest.Topic("t", 1))
-	runSteps(t, c, []step{{line: "topic delete t"}, {line: "topic create t"}, {line: "produce t", input: "a\n"}, {line: "undo --topic t --replace --execute"}})
+	runSteps(t, c, []step{{line: "topic delete t"}, {line: "topic create t"}, {line: "produce t", input: "a\n"}})
+	exchangeOnly(t, c, "t")
 	renamed := strings.TrimSpace(regexp.MustCompile(`\S+-replaced-\S+`).FindString(step{line: "topic --list", want: "-replaced-"}.run(t, c).stdout))
 	runSteps(t, c, []step{
 		{line: "config alter topic " + renamed + " deletion.protection.enable=true"},
@@ -225,8 +220,8 @@ func TestAppendContinuesIfItsSourceIsDeletedHalfway(t *testing.T) {
 		{line: "topic create t -p 2"},
 		{line: "produce t --partition 0", input: "a\n"},
 		{line: "produce t --partition 1", input: "b\n"},
-		{line: "undo --topic t --replace --execute"},
 	})
+	exchangeOnly(t, c, "t")
 	deletion := c.Inject(brokertest.Fault{Key: kmsg.Produce, Times: 1, Respond: func(req kmsg.Request) kmsg.Response {
 		if r := execute(t, "", "topic", "delete", ".*-replaced-.*", "--bootstrap-server", c.Bootstrap()[0]); r.code != 0 {
 			t.Errorf("deleting the renamed topic: got %+v, want success", r)
@@ -267,13 +262,15 @@ func TestAppendKeepsEachKeyInItsPartition(t *testing.T) {
 		}
 		runSteps(t, c, []step{{line: "topic delete " + topic}, {line: "topic create -p 1 " + topic}})
 		write(topic, partitioner)
-		runSteps(t, c, []step{{line: "undo --replace --execute --topic " + topic}})
+		exchangeOnly(t, c, topic)
 		if topic == "empty" {
 			runSteps(t, c, []step{{line: appendAll, want: "Choose it with --partitioner", fails: true}})
 			appendAll += " --partitioner crc32"
-			write(topic, partitioner)
 		}
 		runSteps(t, c, []step{{line: appendAll, want: "Done"}})
+		if topic == "empty" {
+			write(topic, partitioner)
+		}
 		for index := range partitions {
 			out := step{line: fmt.Sprintf("consume %s --until end --print-key --partition %d", topic, index)}.run(t, c).stdout
 			for line := range strings.Lines(out) {

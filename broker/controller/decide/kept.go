@@ -109,7 +109,11 @@ func (p *Plan) distrustKept() {
 }
 
 // ExpireKeptTopics forgets the deleted topics whose time is up, which makes the nodes erase them.
+// It also ends the holds that are obsolete.
 func (p *Plan) ExpireKeptTopics() {
+	for _, name := range kept.ObsoleteHolds(p.Image(), p.settings.Now.UnixMilli()) {
+		p.add(kept.ReleaseRecord(name))
+	}
 	topics, partitions := p.keptTopics(), 0
 	for _, t := range topics {
 		partitions += int(t.Partitions())
@@ -142,6 +146,8 @@ func (p *Plan) handleHistory(req *history.Request) *history.Response {
 		}
 	case req.Claim != nil:
 		f = p.claimAppend(t, *req.Claim, req.ValidateOnly)
+	case req.Hold != "":
+		f = p.changeHold(req.HeldName, req.Hold, req.ValidateOnly)
 	case req.Appended:
 		if t.DisplacedFrom() != "" && !t.IsAppended() && !req.ValidateOnly {
 			p.add(t.AppendedRecord())

@@ -9,6 +9,7 @@ import (
 
 	"odradek/broker/internal/history"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 )
 
@@ -45,5 +46,41 @@ func TestNothingIsKeptBeforeTheUpgradeIsFinalized(t *testing.T) {
 	w.decide(t, func(p *Plan) { p.DeleteTopics(&kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}}) })
 	for topic := range kept.All(w.image) {
 		t.Errorf("topic %s is kept, although nodes of the previous release delete its logs", topic.Name())
+	}
+}
+
+func TestHoldEndsWithItsTimeOrItsReason(t *testing.T) {
+	for _, end := range []string{"expiry", "erasure", "release"} {
+		w := newWorld()
+		w.settings.Now = time.UnixMilli(1)
+		w.up(t, 1)
+		w.createOn(t, "t", 1)
+		send := func(req history.Request) (code int16) {
+			w.decide(t, func(p *Plan) { code = p.handleHistory(&req).ErrorCode })
+			w.decide(t, (*Plan).ExpireKeptTopics)
+			return code
+		}
+		if send(history.Request{Hold: changes.HoldStart, HeldName: "t"}) == 0 {
+			t.Error("a topic that was never deleted can be held")
+		}
+		id := w.image.Topic("t").ID
+		w.decide(t, func(p *Plan) { p.DeleteTopics(&kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}}) })
+		send(history.Request{Hold: changes.HoldStart, HeldName: "t"})
+		w.settings.Now = w.settings.Now.Add(changes.HoldDuration - time.Second)
+		if w.decide(t, (*Plan).ExpireKeptTopics); !kept.IsHeld(w.image, "t") {
+			t.Fatal("the hold has ended early")
+		}
+		switch end {
+		case "expiry":
+			w.settings.Now = w.settings.Now.Add(time.Second)
+			w.decide(t, (*Plan).ExpireKeptTopics)
+		case "erasure":
+			send(history.Request{TopicID: id, Erase: true})
+		case "release":
+			send(history.Request{Hold: changes.HoldRelease, HeldName: "t"})
+		}
+		if send(history.Request{Hold: changes.HoldRenew, HeldName: "t"}) == 0 || kept.IsHeld(w.image, "t") {
+			t.Errorf("after its %s, the hold remains or can be renewed", end)
+		}
 	}
 }

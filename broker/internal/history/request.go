@@ -31,6 +31,9 @@ type Request struct {
 	Appended bool `json:",omitempty"`
 	// Claim starts, renews or ends an append.
 	Claim *changes.Claim `json:",omitempty"`
+	// Hold changes the hold on the producers of HeldName.
+	Hold     changes.Hold `json:",omitempty"`
+	HeldName string       `json:",omitempty"`
 
 	TopicID      metadata.UUID   `json:",omitzero"`
 	Origin       *changes.Origin `json:",omitempty"`

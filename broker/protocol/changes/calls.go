@@ -26,6 +26,11 @@ const (
 	OpDenied backuprpc.Operation = 23
 	// OpClaim stores Target.Claim for a displaced topic. It fails with PRODUCER_FENCED if that append must stop.
 	OpClaim backuprpc.Operation = 24
+	// OpHold applies Target.Hold to the producers of Target.Name. It fails with PRODUCER_FENCED if there is
+	// no hold to renew, or no undo to start one for.
+	OpHold backuprpc.Operation = 25
+	// OpDestination describes the Target, which has the name or would get it back, and returns Destination.
+	OpDestination backuprpc.Operation = 26
 )
 
 // Query selects changes. A zero field matches all.
@@ -131,6 +136,44 @@ type Target struct {
 	Name         string
 	ValidateOnly bool
 	Claim        *Claim `json:",omitempty"`
+	Hold         Hold   `json:",omitempty"`
+}
+
+// Hold is a change of the hold on a topic's producers; see package kept.
+type Hold string
+
+// The changes of a hold. Only a renewal shows that it has not been interrupted.
+const (
+	HoldStart   Hold = "start"
+	HoldRenew   Hold = "renew"
+	HoldRelease Hold = "release"
+)
+
+// HoldDuration is how long a hold lasts after its last renewal. It exceeds ClaimDuration, so that the
+// next command can continue a killed one's append while the producers still wait.
+const HoldDuration = 5 * time.Minute
+
+// AppendClientID is the client ID whose records a held topic accepts. A hold protects only the order
+// of records, so this is no permission.
+const AppendClientID = "odradek-undo-append"
+
+// Destination is what an append must know of the topic that it writes to. It has only those settings
+// that a producer could also infer from errors.
+type Destination struct {
+	Partitions int
+	// LastEpochs holds each partition's leader epoch at the topic's last deletion or rename. Records
+	// with a higher one were written after the restore.
+	LastEpochs []int32
+
+	Compacted, Mirror, LogAppendTime bool
+	// Compresses is set if the leader compresses each batch, which may enlarge it.
+	Compresses                 bool
+	MessageBytes, SegmentBytes int64
+	// BeforeMs and AfterMs limit how far a timestamp may be from the leader's clock.
+	BeforeMs, AfterMs int64
+	InSyncMin         int
+	// Validations lists the settings for schema validation that are on.
+	Validations []string
 }
 
 // ClaimDuration is how long a claim excludes other appends after its last renewal.
@@ -142,6 +185,8 @@ type Claim struct {
 	TargetID string `json:"targetId"`
 	// Offsets holds, for each partition of the source, the offset before which the target has its records.
 	Offsets []int64 `json:"offsets,omitempty"`
+	// Ends holds the end offsets of the target at that progress. Release 0.8.0 does not record them.
+	Ends []int64 `json:"ends,omitempty"`
 	// Released is set if the owner has stopped.
 	Released bool `json:"released,omitempty"`
 	// RenewedMs is set by the controller.
@@ -159,5 +204,6 @@ func (c *Claim) Offset(partition int) int64 {
 // IsReadOnly reports whether a call is one of this package's and changes nothing.
 func IsReadOnly(op backuprpc.Operation, body []byte) bool {
 	var target Target
-	return op == OpHistory || op == OpKept || op == OpPastOffsets || op == OpDenied || (op == OpRestore || op == OpErase || op == OpReplace || op == OpClaim) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
+	return op == OpHistory || op == OpKept || op == OpPastOffsets || op == OpDenied || op == OpDestination ||
+		(op == OpRestore || op == OpErase || op == OpReplace || op == OpClaim || op == OpHold) && json.Unmarshal(body, &target) == nil && target.ValidateOnly
 }

@@ -80,6 +80,16 @@ func All(img *metadata.Image) iter.Seq[Topic] {
 	}
 }
 
+// Latest returns the kept topic that was last deleted under a name, or the zero value.
+func Latest(img *metadata.Image, name string) (latest Topic) {
+	for t := range All(img) {
+		if t.IsKept() && t.Name() == name && t.DeletedMs() >= latest.DeletedMs() {
+			latest = t
+		}
+	}
+	return latest
+}
+
 // PartitionCounts returns the number of partitions of each topic that exists or is kept.
 func PartitionCounts(img *metadata.Image) map[metadata.UUID]int32 {
 	counts := map[metadata.UUID]int32{}

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
@@ -19,41 +19,78 @@ import (
 	"odradek/internal/admin/topicinfo"
 )
 
-const appendEffects = "They then follow any records that were written after the replacement, also those with the same key, and consumers that have read them get them again."
-
 // planAppend plans copying displaced topics to those that have their names now.
 func (u *undoer) planAppend(ctx context.Context) error {
-	pattern, err := cmdutil.TopicPattern("topic", u.topic)
+	selects, err := selectDisplaced(u.topic)
+	if err == nil {
+		err = u.planPending(ctx, selects)
+	}
+	if err != nil || len(u.actions) > 0 {
+		return err
+	}
+	topics, err := u.keptTopics(ctx, changes.KeptQuery{})
+	if slices.ContainsFunc(topics, func(t *keptTopic) bool { return t.Appended && selects(t) }) {
+		addf(&u.Steps, "The records that were written to %s while it was deleted have been appended already.", u.topic)
+		return nil
+	}
+	return cmp.Or(err, fmt.Errorf("there is nothing to append to %s: no topic that --replace has renamed still awaits that, or you may not see it. "+
+		"If such a topic was deleted without an append, and has expired since, its records are lost; odradek changes shows its deletion", u.topic))
+}
+
+// selectDisplaced returns a function that reports whether --topic names a displaced topic, or the one
+// to which it has ceded its name.
+func selectDisplaced(selector string) (func(*keptTopic) bool, error) {
+	pattern, err := cmdutil.TopicPattern("topic", selector)
+	return func(t *keptTopic) bool {
+		return t.DisplacedFrom != "" && (t.ID == selector || t.DisplacedBy == selector || t.currentName() == selector || pattern.MatchString(t.DisplacedFrom))
+	}, err
+}
+
+// planPending plans the appends that an earlier --replace has left undone.
+func (u *undoer) planPending(ctx context.Context, selects func(*keptTopic) bool) error {
+	appenders, err := u.planSources(ctx, selects)
 	if err != nil {
 		return err
 	}
+	planned := map[string]bool{}
+	for _, a := range appenders {
+		if name := a.source.DisplacedFrom; !planned[name] {
+			planned[name] = true
+			if err := (&heldAppend{undoer: u, name: name, selects: selects}).addToPlan(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// planSources returns an appender for each selected topic that awaits an append, the oldest first. The
+// plan's actions only restore those that are deleted, and delete those that have been appended.
+func (u *undoer) planSources(ctx context.Context, selects func(*keptTopic) bool) (appenders []*appender, err error) {
 	topics, err := u.keptTopics(ctx, changes.KeptQuery{Live: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	slices.SortStableFunc(topics, func(a, b *keptTopic) int { return cmp.Compare(a.displacedMs(), b.displacedMs()) })
+	laterKeys := map[string]keySet{}
 	for _, t := range topics {
-		selected := t.ID == u.topic || t.currentName() == u.topic || pattern.MatchString(t.DisplacedFrom)
 		switch {
-		case !selected:
+		case !selects(t):
 		case t.AwaitsAppend():
-			if err := u.planOneAppend(ctx, t, topics); err != nil {
-				return fmt.Errorf("append %s to %s: %w", t.currentName(), t.DisplacedFrom, err)
+			a := &appender{undoer: u, source: t, laterKeys: laterKeys[t.DisplacedFrom]}
+			if err := a.planOne(ctx, topics); err != nil {
+				return nil, fmt.Errorf("append %s to %s: %w", t.currentName(), t.DisplacedFrom, err)
 			}
-		case t.LiveAs == "" || t.DisplacedFrom == "":
+			appenders, laterKeys[t.DisplacedFrom] = append(appenders, a), a.laterKeys
+		case t.LiveAs == "":
 		case t.Mirror:
-			return errors.New(mirrorCopyAdvice(t))
+			return nil, errors.New(mirrorCopyAdvice(t))
 		case t.Appended:
 			addf(&u.Steps, "Delete topic %s, whose records have been appended to %s.", t.LiveAs, t.DisplacedFrom)
 			u.actions = append(u.actions, func(ctx context.Context) error { return u.retireDisplaced(ctx, t) })
 		}
 	}
-	if len(u.actions) == 0 {
-		return fmt.Errorf("there is nothing to append to %s: no topic that --replace has renamed still awaits that, or you may not see it. "+
-			"If such a topic was deleted without an append, and has expired since, its records are lost; odradek changes shows its deletion", u.topic)
-	}
-	addf(&u.Notes, "The records keep their keys, headers and timestamps. %s If this command is interrupted, repeating it continues, and may append the last MiB twice.", appendEffects)
-	return nil
+	return appenders, nil
 }
 
 // currentName returns the name that a topic has, or had at its deletion.
@@ -64,32 +101,33 @@ func (t *keptTopic) displacedMs() int64 { return cmp.Or(t.DisplacedMs, t.Deleted
 // appender appends one displaced topic.
 type appender struct {
 	*undoer
-	source     *keptTopic
-	partitions int // of the target
-	rules      targetRules
+	source *keptTopic
+	target targetRules
 	// claim is the last one that the controller has accepted or, before that, where the append starts.
 	claim changes.Claim
+	// laterKeys holds the keys that producers have written to the target since its restore. The first
+	// source of a target finds them.
+	laterKeys keySet
 	// copier is set once the source has been inspected.
 	copier  *copier
 	records int64
 }
 
-func (u *undoer) planOneAppend(ctx context.Context, t *keptTopic, all []*keptTopic) error {
-	a := &appender{undoer: u, source: t}
+// planOne checks the append. all holds the kept and the renamed topics.
+func (a *appender) planOne(ctx context.Context, all []*keptTopic) error {
 	err := a.checkTarget(ctx, all)
 	if err == nil {
 		err = a.planClaim(ctx)
 	}
-	if err != nil {
-		return err
-	}
-	if t.LiveAs == "" {
+	switch t := a.source; {
+	case err != nil:
+	case t.LiveAs == "":
+		a.laterKeys = keySet{} // They are checked once all sources exist.
 		err = a.planRestoreSource(ctx)
-	} else {
-		err = a.inspectSource(ctx)
-		addf(&u.Steps, "Append the %d records of topic %s to %s. Once all are acknowledged, delete %[2]s.", a.records, t.LiveAs, t.DisplacedFrom)
+	default:
+		err = a.inspectSource(ctx, all)
+		addf(&a.Steps, "Append the %d records of topic %s to %s. Once all are acknowledged, delete %[2]s.", a.records, t.LiveAs, t.DisplacedFrom)
 	}
-	u.actions = append(u.actions, a.copyAll, func(ctx context.Context) error { return u.retireDisplaced(ctx, t) })
 	return err
 }
 
@@ -102,7 +140,9 @@ func (a *appender) planRestoreSource(ctx context.Context) error {
 			"In that case, run this instead: odradek undo --topic %s --erase", t.Name, t.DisplacedFrom, t.Name)
 	}
 	a.findMissingLogs(t)
-	return a.addCall(ctx, changes.OpRestore, changes.Target{TopicID: t.ID, Name: t.Name})
+	err := a.addCall(ctx, changes.OpRestore, changes.Target{TopicID: t.ID, Name: t.Name})
+	a.actions = append(a.actions, func(ctx context.Context) error { return a.checkOnline(ctx, t.Name) })
+	return err
 }
 
 // checkTarget identifies the topic that is appended to, and reads its partitions and its settings.
@@ -120,15 +160,18 @@ func (a *appender) checkTarget(ctx context.Context, all []*keptTopic) error {
 		}
 	}
 	// The source has the target's ACLs. If it could not be deleted, the command would fail at its end.
-	err = topicinfo.Require(ctx, a.client, name, kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete, kmsg.ACLOperationDescribeConfigs)
+	err = topicinfo.Require(ctx, a.client, name, kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDelete)
 	if err := cmp.Or(err, kerr.ErrorForCode(holder.ErrorCode)); err != nil {
 		return err
 	}
-	a.partitions = len(holder.Partitions)
 	if err := remote.CheckLeaders(name, holder.Partitions, -1); err != nil {
 		return err
 	}
-	return a.readRules(ctx, holder.Partitions)
+	if a.target, err = a.describeTarget(ctx, a.claim.TargetID, name); err != nil {
+		return err
+	}
+	a.batchLimits.Store(name, int32(a.target.batchBytesMax()))
+	return a.target.checkWritable(name, holder.Partitions)
 }
 
 // checkIdentity checks that the name still belongs to the topic to which the source has ceded it, or to
@@ -168,59 +211,98 @@ func (a *appender) checkIdentity(all []*keptTopic) error {
 
 // inspectSource checks that all records can be appended, and sets a.copier and a.records. It also reads
 // those that an earlier append has copied, so that both place the keys alike.
-func (a *appender) inspectSource(ctx context.Context) error {
-	from, to := a.source.currentName(), a.source.DisplacedFrom
+func (a *appender) inspectSource(ctx context.Context, all []*keptTopic) error {
+	from := a.source.currentName()
+	if err := a.checkOnline(ctx, from); err != nil {
+		return err
+	}
 	starts, ends, err := a.bounds(ctx, from)
 	if err != nil {
 		return err
 	}
-	keys := &keyPlacer{appender: a, sourcePartitions: len(ends), keys: map[string]*keyState{}}
-	c := &copier{client: a.client, to: to, keys: keys, rules: &a.rules}
-	var all, remaining []*reader
-	for index := range int32(len(ends)) {
-		whole := reader{client: a.client, topic: from, index: index, next: starts[index].Offset, end: ends[index].Offset, fetchBytes: mergeFetchBytes(len(ends))}
-		rest := whole
-		rest.next = max(rest.next, a.claim.Offset(int(index)))
-		all, remaining, c.acknowledged = append(all, &whole), append(remaining, &rest), append(c.acknowledged, rest.next)
-	}
-	c.source = &merger{unread: remaining}
-	records, err := c.inspect(ctx, &merger{unread: all})
-	if err == nil {
-		err = keys.decide(ctx)
-	}
-	if err == nil {
-		a.copier, a.records = c, records
-	}
-	return err
-}
-
-// inspectRestoredSource inspects a source that could not be read for the plan.
-func (a *appender) inspectRestoredSource(ctx context.Context) error {
-	planned := len(a.Conflicts)
-	if err := a.retry(ctx, a.inspectSource); err != nil {
-		return err
-	}
-	for _, conflict := range a.Conflicts[planned:] {
-		if !a.force {
-			return fmt.Errorf("nothing of %s was appended because of a conflict: %s To proceed anyway, add --force", a.source.currentName(), conflict)
-		}
-		addf(&a.Next, "Conflict: %s", conflict)
-	}
-	return nil
-}
-
-func (a *appender) copyAll(ctx context.Context) error {
-	if a.copier == nil {
-		if err := a.inspectRestoredSource(ctx); err != nil {
+	c, whole := a.newCopier(starts, ends)
+	if a.laterKeys == nil {
+		if a.laterKeys, err = a.findLaterKeys(ctx, c, all); err != nil {
 			return err
 		}
 	}
-	// The last step only renews the claim, which shows that no other append or target has interfered.
+	if a.records, err = a.inspect(ctx, c, whole); err != nil {
+		return err
+	}
+	a.copier = c
+	return c.keys.decide(ctx)
+}
+
+// newCopier returns a copier that continues at a.claim, and a merger of the whole source.
+func (a *appender) newCopier(starts, ends map[int32]kadm.ListedOffset) (*copier, *merger) {
+	keys := &keyPlacer{appender: a, partitions: a.target.Partitions, sourcePartitions: len(ends), keys: map[string]*keyState{}}
+	c := &copier{undoer: a.undoer, to: a.source.DisplacedFrom, keys: keys, target: &a.target, source: &merger{}}
+	whole := &merger{}
+	for index := range int32(len(ends)) {
+		all := reader{client: a.client, topic: a.source.currentName(), index: index, next: starts[index].Offset, end: ends[index].Offset, fetchBytes: mergeFetchBytes(len(ends))}
+		rest := all
+		rest.next = max(rest.next, a.claim.Offset(int(index)))
+		whole.unread, c.source.unread, c.acknowledged = append(whole.unread, &all), append(c.source.unread, &rest), append(c.acknowledged, rest.next)
+	}
+	return c, whole
+}
+
+// inspect shows all records to c.keys, and counts those that remain to be copied. It fails if the target
+// would reject one, and adds the conflicts that do not depend on the keys' partitions.
+func (a *appender) inspect(ctx context.Context, c *copier, whole *merger) (count int64, err error) {
+	var overtaken []byte
+	keyless := false
+	for {
+		r, err := whole.next(ctx)
+		if err != nil {
+			return 0, err
+		} else if r == nil {
+			break
+		}
+		if c.keys.observe(r); r.Offset < c.acknowledged[r.Partition] {
+			continue
+		}
+		if problem, setting := a.target.check(r, time.Now()); problem != "" {
+			return 0, rejection(fmt.Sprintf("the record at offset %d of partition %d is %s; first run: odradek config alter --topic %s --add-config %s",
+				r.Offset, r.Partition, problem, c.to, setting))
+		}
+		if overtaken == nil && a.laterKeys.contains(r.Key) {
+			overtaken = r.Key
+		}
+		count, keyless = count+1, keyless || r.Key == nil
+	}
+	if overtaken != nil {
+		addf(&a.Conflicts, "Keys of %s, such as %.60q, have been written to %s since its restore. Their appended records would follow those newer ones, and compaction would keep the older value.",
+			a.source.currentName(), overtaken, c.to)
+	}
+	if keyless && a.target.Compacted {
+		addf(&a.Conflicts, "%s is compacted. Records without a key get an empty one, so only the last of them remains.", c.to)
+	}
+	if count > 0 {
+		for _, key := range a.target.Validations {
+			addf(&a.Conflicts, "%s validates schemas, which can't be checked in advance, so the append would stop at a record without a registered schema. "+
+				"To admit all records, first run: odradek config alter --topic %[1]s --add-config %s=false", c.to, key)
+		}
+	}
+	c.keys.checkOrder()
+	return count, nil
+}
+
+// rejection is the error for a record that the target would reject.
+type rejection string
+
+func (r rejection) Error() string { return string(r) }
+
+func (a *appender) copyAll(ctx context.Context) error {
+	// The last step only renews the claim and the hold, which shows that nothing has interfered.
 	for done := false; !done; {
 		err := a.retry(ctx, func(ctx context.Context) error {
-			err := a.copier.fill(ctx)
+			err := a.copier.prepare(ctx)
 			if err == nil {
 				err = a.renewClaim(ctx)
+			}
+			if err == nil {
+				err = a.changeHold(ctx, a.copier.to, changes.HoldRenew)
 			}
 			if done = len(a.copier.chunk) == 0; err != nil || done {
 				return err
@@ -266,17 +348,4 @@ func (u *undoer) retireDisplaced(ctx context.Context, t *keptTopic) error {
 		return nil // a retry, or another tool has deleted it
 	}
 	return err
-}
-
-// producerOptions disables compression, because a topic's consumers may lack a codec that its own
-// producers don't use.
-func (u *undoer) producerOptions() []kgo.Opt {
-	return []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytesFn(u.batchBytesMax), kgo.ProducerBatchCompression(kgo.NoCompression())}
-}
-
-func (u *undoer) batchBytesMax(topic string) int32 {
-	if limit, known := u.batchLimits.Load(topic); known {
-		return limit.(int32)
-	}
-	return chunkBytes
 }

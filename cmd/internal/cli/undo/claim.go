@@ -10,7 +10,7 @@ import (
 // planClaim fails if another append runs, and makes this one continue where an earlier one has stopped.
 func (a *appender) planClaim(ctx context.Context) error {
 	if last := a.source.Claim; last != nil && last.TargetID == a.claim.TargetID {
-		a.claim.Offsets = last.Offsets
+		a.claim.Offsets, a.claim.Ends = last.Offsets, last.Ends
 		addf(&a.Notes, "An earlier append of %s has stopped, and this one continues there.", a.source.currentName())
 	}
 	return a.sendClaim(ctx, a.claim, true)
@@ -19,7 +19,7 @@ func (a *appender) planClaim(ctx context.Context) error {
 // renewClaim records the progress, and excludes other appends for longer than a chunk may take.
 func (a *appender) renewClaim(ctx context.Context) error {
 	claim := a.claim
-	claim.Offsets = slices.Clone(a.copier.acknowledged)
+	claim.Offsets, claim.Ends = slices.Clone(a.copier.acknowledged), a.copier.ends
 	if err := a.sendClaim(ctx, claim, false); err != nil {
 		return err
 	}
@@ -27,10 +27,9 @@ func (a *appender) renewClaim(ctx context.Context) error {
 	return nil
 }
 
-// releaseClaim records the progress, and lets the next append start at once.
+// releaseClaim lets the next append start at once.
 func (a *appender) releaseClaim(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx)
-	_ = a.renewClaim(ctx) // otherwise the next append repeats the last chunk
 	claim := a.claim
 	claim.Released = true
 	_ = a.sendClaim(ctx, claim, false) // otherwise it expires

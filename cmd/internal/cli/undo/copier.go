@@ -2,7 +2,7 @@ package undo
 
 import (
 	"context"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,37 +14,24 @@ const (
 	chunkTimeout = time.Minute
 )
 
-// copier appends the committed records of a topic to another one.
+// copier appends the committed records of a topic to another one, each once. It proceeds in chunks,
+// which depend only on the offsets at which they start. If a chunk's write is interrupted, the next
+// attempt finds out from the target which of its records remain.
 type copier struct {
-	client *kgo.Client
+	*undoer
 	source *merger
 	to     string
 	keys   *keyPlacer
-	rules  *targetRules
-	// acknowledged holds, for each partition of the source, the offset before which the target has its records.
-	acknowledged []int64
+	target *targetRules
+	// acknowledged holds, for each partition of the source, the offset at which the chunk starts. ends
+	// holds the target's end offsets before the chunk.
+	acknowledged, ends []int64
 	// chunk holds the records that are written next, and size their bytes.
 	chunk []*kgo.Record
 	size  int64
-}
-
-// inspect shows all records to c.keys, and counts those that remain to be copied. It fails if the target
-// would reject one.
-func (c *copier) inspect(ctx context.Context, all *merger) (count int64, err error) {
-	for {
-		r, err := all.next(ctx)
-		if r == nil {
-			return count, err
-		}
-		if c.keys.observe(r); r.Offset < c.acknowledged[r.Partition] {
-			continue
-		}
-		if problem, setting := c.rules.check(r, time.Now()); problem != "" {
-			return 0, fmt.Errorf("the record at offset %d of partition %d is %s; first run: odradek config alter --topic %s --add-config %s",
-				r.Offset, r.Partition, problem, c.to, setting)
-		}
-		count++
-	}
+	// attempted is set if the target may have a part of the chunk. unwritten holds the rest.
+	attempted bool
+	unwritten []*kgo.Record
 }
 
 // fill completes c.chunk, which stays empty at the end of the source.
@@ -59,30 +46,44 @@ func (c *copier) fill(ctx context.Context) error {
 	return nil
 }
 
-// write appends c.chunk. After an error, the chunk keeps the records from the first one that has failed.
+// prepare sets c.ends and c.unwritten for the next write.
+func (c *copier) prepare(ctx context.Context) error {
+	if err := c.fill(ctx); err != nil {
+		return err
+	}
+	if c.attempted {
+		_, err := c.readTail(ctx)
+		return err
+	}
+	_, ends, err := c.bounds(ctx, c.to)
+	if err != nil {
+		return err
+	}
+	c.ends, c.unwritten = make([]int64, len(ends)), slices.Clone(c.chunk)
+	for index := range c.ends {
+		c.ends[index] = ends[int32(index)].Offset
+	}
+	return nil
+}
+
+// write appends c.unwritten, and then moves on to the next chunk.
 func (c *copier) write(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, chunkTimeout)
 	defer cancel()
-	copies := make([]*kgo.Record, len(c.chunk))
-	for i, r := range c.chunk {
+	copies := make([]*kgo.Record, len(c.unwritten))
+	for i, r := range c.unwritten {
 		copies[i] = &kgo.Record{Topic: c.to, Partition: c.keys.place(r), Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp}
-		if c.rules.needsKeys && r.Key == nil {
+		if c.target.Compacted && r.Key == nil {
 			copies[i].Key = []byte{}
 		}
 	}
-	results := c.client.ProduceSync(ctx, copies...)
-	failed := map[*kgo.Record]bool{}
-	for _, result := range results {
-		if result.Err != nil {
-			failed[result.Record] = true
-		}
+	c.attempted = true
+	if err := c.client.ProduceSync(ctx, copies...).FirstErr(); err != nil {
+		return err
 	}
-	for _, each := range copies {
-		if failed[each] {
-			break
-		}
-		r := c.chunk[0]
-		c.acknowledged[r.Partition], c.chunk, c.size = r.Offset+1, c.chunk[1:], c.size-batchBytes(r)
+	for _, r := range c.chunk {
+		c.acknowledged[r.Partition] = r.Offset + 1
 	}
-	return results.FirstErr()
+	c.chunk, c.size, c.attempted = nil, 0, false
+	return nil
 }

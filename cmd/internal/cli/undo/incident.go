@@ -92,7 +92,10 @@ func (in *incident) add(c changes.Change, replace bool) (reason string) {
 		}
 	case in.created[c.TopicID]:
 		if c.Action == changes.Delete && t != nil && t.LiveAs == "" {
-			if in.restoresName(t.Name) || t.isInterim() {
+			if replace && in.restoresName(t.Name) {
+				in.restores = append(in.restores, t)
+				return ""
+			} else if in.restoresName(t.Name) || t.isInterim() {
 				return "an earlier topic gets its name; to get its records too, run afterwards: odradek undo --topic " + t.Name + " --replace"
 			}
 			return "the topic did not exist at that time; to restore it anyway, run: odradek undo --topic " + t.ID
@@ -124,7 +127,11 @@ func (in *incident) addDeletion(c changes.Change, t *keptTopic, replace bool) (r
 	repeated := in.deleted[c.TopicID]
 	in.deleted[c.TopicID] = true
 	switch {
-	case repeated, in.names[c.TopicID] == c.Name:
+	case repeated:
+	case in.names[c.TopicID] == c.Name:
+		if slices.ContainsFunc(in.kept, func(newer *keptTopic) bool { return newer.DisplacedBy == c.TopicID && newer.AwaitsAppend() }) {
+			return "the topic is back, but lacks the newer records; to append them, run: odradek undo --topic " + c.Name + " --append"
+		}
 	case t == nil:
 		return "it is not kept, and " + cmp.Or(internalState[c.Name], "its records") + " can't be restored."
 	case in.restoresName(t.Name):
@@ -173,7 +180,7 @@ func (in *incident) awaitsRestore(c changes.Change) bool {
 
 // planPart returns a separate plan, which is empty if planning has failed.
 func (u *undoer) planPart(ctx context.Context, subject string, makePlan func(*undoer) error) *undoer {
-	part := &undoer{client: u.client, retrier: u.retrier, since: u.since, replace: u.replace, execute: u.execute}
+	part := u.newPart()
 	err := u.retrier.Do(ctx, u.client, nil, func() error {
 		part.plan = plan{}
 		return makePlan(part)
@@ -196,9 +203,11 @@ func (u *undoer) addPart(ctx context.Context, subject string, makePlan func(*und
 }
 
 func (u *undoer) executePart(ctx context.Context, subject string, part *undoer) error {
+	planned := len(part.Unreverted)
 	if err := part.runActions(ctx); err != nil {
-		addf(&u.Unreverted, "%s: %v", subject, err)
+		addf(&part.Unreverted, "%v", err)
 	}
+	addAll(&u.Unreverted, subject, part.Unreverted[planned:])
 	u.Next = append(u.Next, part.Next...)
 	return ctx.Err()
 }

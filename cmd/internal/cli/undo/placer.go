@@ -38,6 +38,7 @@ type keyState struct {
 // Only other keys need a partitioner.
 type keyPlacer struct {
 	*appender
+	partitions       int // of the target
 	sourcePartitions int
 	keys             map[string]*keyState
 	trackedBytes     int
@@ -103,7 +104,7 @@ func (p *keyPlacer) readTarget(ctx context.Context) (complete bool, err error) {
 
 // decide places the keys, and adds what contradicts that to the plan.
 func (p *keyPlacer) decide(ctx context.Context) error {
-	from, to := p.source.currentName(), p.source.DisplacedFrom
+	to := p.source.DisplacedFrom
 	if p.partitioner == keepNumbers && p.sourcePartitions > p.partitions {
 		return fmt.Errorf("the records can't keep their partition numbers, because %s has only %d of the %d partitions", to, p.partitions, p.sourcePartitions)
 	}
@@ -120,13 +121,18 @@ func (p *keyPlacer) decide(ctx context.Context) error {
 			addf(&p.Notes, "Only the last %d offsets of each partition of %s were searched for keys.", targetOffsets, to)
 		}
 	}
+	return nil
+}
+
+// checkOrder adds a conflict if the order of a key's records in the source is unknown.
+func (p *keyPlacer) checkOrder() {
+	from, to := p.source.currentName(), p.source.DisplacedFrom
 	if unordered := p.keysWhere(func(k *keyState) bool { return k.unordered }); len(unordered) > 0 && p.partitioner != keepNumbers {
 		addf(&p.Conflicts, "The order of the records can't be determined for %s: they are in several partitions of %s, and their timestamps are equal or out of order.", describeKeys(unordered), from)
 	}
 	if p.trackedBytes > trackedBytesMax {
 		addf(&p.Conflicts, "%s has too many keys to check the order and the partition of each. Those after the first %d are placed like keys that %s does not have.", from, len(p.keys), to)
 	}
-	return nil
 }
 
 func (p *keyPlacer) placeKeys() error {

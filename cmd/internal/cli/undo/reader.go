@@ -20,6 +20,8 @@ type reader struct {
 	index      int32
 	next, end  int64
 	fetchBytes int32
+	// uncommitted includes the records of open and aborted transactions.
+	uncommitted bool
 	// records holds those before next that the caller has not taken yet.
 	records []*kgo.Record
 }
@@ -61,12 +63,15 @@ func (r *reader) read(ctx context.Context) (records []*kgo.Record, next int64, e
 			continue
 		}
 		req := fetchrpc.Request(time.Second, fetchrpc.From{Topic: r.topic, TopicID: resp.Topics[0].TopicID, Partition: r.index, Offset: r.next, MaxBytes: r.fetchBytes})
-		req.IsolationLevel = 1
+		isolation := kgo.ReadUncommitted()
+		if !r.uncommitted {
+			req.IsolationLevel, isolation = 1, kgo.ReadCommitted()
+		}
 		batches, err := fetchrpc.Send(ctx, r.client.Broker(int(p.Leader)), req)
 		if err != nil {
 			return nil, 0, err
 		}
-		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Partition: r.index, Offset: r.next, IsolationLevel: kgo.ReadCommitted()}, batches, kgo.DefaultDecompressor(), nil)
+		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Partition: r.index, Offset: r.next, IsolationLevel: isolation}, batches, kgo.DefaultDecompressor(), nil)
 		return fetched.Records, next, fetched.Err
 	}
 	return nil, 0, kerr.LeaderNotAvailable

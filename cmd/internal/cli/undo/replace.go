@@ -3,54 +3,87 @@ package undo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/base/quote"
+	"odradek/broker/base/pause"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 	"odradek/cmd/internal/cli/remote"
+	"odradek/internal/admin/topicinfo"
 )
 
 // transactionQuiet is how long after its last write a transactional producer counts as running.
 const transactionQuiet = 10 * time.Second
 
 func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
-	var appendable []string
-	named := map[string]bool{}
-	for _, t := range topics { // the oldest first
-		if named[t.Name] && !t.isInterim() {
-			addf(&u.Conflicts, "%s was deleted more than once, and the topic that was deleted first would get the name. "+
-				"To give it to the one that was deleted at %s, use --topic=%s instead.", t.Name, formatTime(t.DeletedMs), t.ID)
-		}
-		if named[t.Name] || t.isInterim() && u.topic != t.ID {
-			if err := u.topicError(t, u.planInterim(ctx, t)); err != nil {
-				return err
-			}
+	all, err := u.keptTopics(ctx, changes.KeptQuery{Live: true})
+	if err != nil {
+		return err
+	}
+	planned := map[string]bool{}
+	for _, t := range topics {
+		if planned[t.Name] {
 			continue
 		}
-		named[t.Name] = true
-		records, err := u.planOneReplace(ctx, t)
-		if err := u.topicError(t, err); err != nil {
+		planned[t.Name] = true
+		namesakes := slices.DeleteFunc(slices.Clone(topics), func(other *keptTopic) bool { return other.Name != t.Name })
+		pending := slices.ContainsFunc(all, func(other *keptTopic) bool { return other.DisplacedFrom == t.Name && other.AwaitsAppend() })
+		if err := u.topicError(t, u.planName(ctx, namesakes, pending)); err != nil {
 			return err
 		}
-		if records > 0 && acceptsAppend(t) {
-			appendable = append(appendable, t.Name)
-		}
-	}
-	if len(appendable) > 0 {
-		addf(&u.Notes, "Where a group has no offset in a restored partition, it reads that partition from the start. "+
-			"A group that has committed in neither topic follows its auto.offset.reset, so append only after it has rejoined.")
-		addf(&u.Notes, "%s", appendAdvice(appendable))
 	}
 	u.checks = append(u.checks, func(ctx context.Context) error { return u.reviewDisplaced(ctx, topics) })
+	return nil
+}
+
+// planName gives a name back to the oldest of the topics that were deleted under it, and appends the
+// records of all later ones. pending is set if an earlier undo has left such records.
+func (u *undoer) planName(ctx context.Context, topics []*keptTopic, pending bool) error {
+	t, exchange := topics[0], u.newPart()
+	held := &heldAppend{undoer: u, name: t.Name, selects: (*keptTopic).AwaitsAppend, exchange: exchange}
+	interims := topics
+	if !t.isInterim() || u.topic == t.ID {
+		interims = topics[1:]
+		appends, err := exchange.planOneReplace(ctx, t, held)
+		if err != nil {
+			return err
+		}
+		pending = pending && acceptsAppend(t) || appends
+	}
+	for _, interim := range interims {
+		if !interim.isInterim() && u.since == "" {
+			addf(&exchange.Conflicts, "%s was deleted more than once, and the topic that was deleted first would get the name. "+
+				"To give it to the one that was deleted at %s, use --topic=%s instead.", t.Name, formatTime(interim.DeletedMs), interim.ID)
+		}
+		if interim.LiveAs != "" || !acceptsAppend(interim) || !acceptsAppend(t) {
+			addf(&u.Unreverted, "The topic %s that was deleted at %s (%s) is newer than the one that gets the name, and can't be appended to it.", t.Name, formatTime(interim.DeletedMs), interim.ID)
+		} else if err := exchange.planInterim(ctx, interim); err != nil {
+			return err
+		} else {
+			pending = true
+		}
+	}
+	if pending {
+		if err := topicinfo.Require(ctx, u.client, t.Name, kmsg.ACLOperationWrite); err != nil && !isUnknownTopic(err) {
+			return err
+		}
+		addf(&exchange.Notes, "Where a group has no offset in a restored partition, it reads that partition from the start. A group that has committed in neither topic follows its auto.offset.reset.")
+		addf(&exchange.Steps, "Append the records that were written to %s since its deletion, and delete the renamed topics. Consumers that have read those records get them again.", t.Name)
+		if err := held.addToPlan(ctx); err != nil {
+			return err
+		}
+	} else {
+		u.actions, u.checks = append(u.actions, exchange.actions...), append(u.checks, exchange.checks...)
+	}
+	u.Steps, u.Notes, u.Conflicts = append(u.Steps, exchange.Steps...), append(u.Notes, exchange.Notes...), append(u.Conflicts, exchange.Conflicts...)
 	return nil
 }
 
@@ -66,10 +99,6 @@ func (t *keptTopic) displacedName(id metadata.UUID) string {
 
 // planInterim restores a topic as a displaced one, because an older topic gets or has its name.
 func (u *undoer) planInterim(ctx context.Context, t *keptTopic) error {
-	if t.LiveAs != "" || !acceptsAppend(t) {
-		addf(&u.Unreverted, "The topic %s that was deleted at %s (%s) is newer than the one that gets the name, and can't be appended to it.", t.Name, formatTime(t.DeletedMs), t.ID)
-		return nil
-	}
 	id, err := metadata.ParseID(t.ID)
 	if err != nil {
 		return err
@@ -83,11 +112,21 @@ func (u *undoer) planInterim(ctx context.Context, t *keptTopic) error {
 	return nil
 }
 
-// planOneReplace returns the number of records in the topic that would be displaced.
-func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic) (records int64, err error) {
-	if err := u.addCall(ctx, changes.OpReplace, changes.Target{TopicID: t.ID, Name: t.Name}); err != nil {
-		return 0, err
+// planOneReplace gives a topic its name back, and reports whether it displaces one that can be appended.
+func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic, held *heldAppend) (appends bool, err error) {
+	resp, err := remote.Metadata(ctx, u.client, t.Name)
+	if err != nil || len(resp.Topics) != 1 {
+		return false, cmp.Or[error](err, kerr.UnknownTopicOrPartition)
 	}
+	newer, op := resp.Topics[0], changes.OpReplace
+	free := newer.ErrorCode == kerr.UnknownTopicOrPartition.Code
+	if free && t.LiveAs == "" && acceptsAppend(t) {
+		op = changes.OpRestore // It fails if a producer, which would not be held, takes the name first.
+	}
+	if err := u.addCall(ctx, op, changes.Target{TopicID: t.ID, Name: t.Name}); err != nil {
+		return false, err
+	}
+	u.checks = append(u.checks, func(ctx context.Context) error { return u.checkReplaced(ctx, t) })
 	u.expectOnline(t, t.Name)
 	if t.HolderDeletedMs > 0 {
 		addf(&u.Conflicts, "An earlier undo has restored the topic that is named %s now. It would lose that name, with its partitions, settings and offsets.", t.Name)
@@ -98,22 +137,78 @@ func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic) (records int6
 		addf(&u.Steps, "Rename topic %s to %s, with its records, its settings and its groups' offsets.", t.LiveAs, t.Name)
 		u.findTransactionalProducers(ctx, t.LiveAs)
 	}
-	resp, err := remote.Metadata(ctx, u.client, t.Name)
-	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
-		return 0, err
+	if free {
+		return false, nil
 	}
-	displaced := t.displacedName(metadata.UUID(resp.Topics[0].TopicID))
-	records, err = u.countRecords(ctx, t.Name)
+	displaced := t.displacedName(metadata.UUID(newer.TopicID))
+	records, err := u.countRecords(ctx, t.Name)
 	if err != nil {
 		addf(&u.Conflicts, "The newer topic %s would be renamed to %s, but its records can't be counted: %v", t.Name, displaced, err)
-		return 0, nil
+		return acceptsAppend(t), nil
 	}
-	addf(&u.Steps, "Rename the newer topic %s, which has %d records, to %s, or delete it if it is empty by then. Its consumer groups rejoin at their restored offsets.", t.Name, records, displaced)
+	addf(&u.Steps, "Rename the newer topic %s, which has %d records, to %s. Its consumer groups rejoin at their restored offsets.", t.Name, records, displaced)
 	u.findTransactionalProducers(ctx, t.Name)
 	if records > 0 {
 		u.explainDisplacedState(t.Name)
 	}
-	return records, nil
+	if !acceptsAppend(t) {
+		return false, nil
+	}
+	if described, err := u.describeTarget(ctx, metadata.FormatID(newer.TopicID), t.Name); err != nil || described.Mirror {
+		return false, err
+	}
+	held.prepare = func(ctx context.Context) error { return u.drain(ctx, t.Name) }
+	return true, u.previewAppend(ctx, t)
+}
+
+// previewAppend checks the records of the newer topic while it still has the name. Only their partitions
+// can't be decided yet, because that needs the keys of the deleted topic.
+func (u *undoer) previewAppend(ctx context.Context, t *keptTopic) (err error) {
+	a := &appender{undoer: u, source: &keptTopic{KeptTopic: changes.KeptTopic{LiveAs: t.Name, DisplacedFrom: t.Name}}}
+	if a.target, err = u.describeTarget(ctx, t.ID, t.Name); err != nil {
+		return err
+	}
+	starts, _, err := u.bounds(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	stable, err := kadm.NewClient(u.client).ListCommittedOffsets(ctx, t.Name) // an open transaction would block the read
+	if err := cmp.Or(err, stable.Error()); err != nil {
+		return err
+	}
+	c, whole := a.newCopier(starts, stable[t.Name])
+	if _, err := a.inspect(ctx, c, whole); errors.As(err, new(rejection)) {
+		addf(&u.Conflicts, "The append would stop, because %v. That is possible only after the restore. Add --force, and when the command has stopped, change the setting and repeat it.", err)
+	} else if err != nil {
+		return err
+	}
+	const stale = "The newer %s has %d partitions, and the deleted one has %d. Running producers keep the former number for minutes, and would write keys to the wrong partitions."
+	if newer := c.keys.sourcePartitions; newer != a.target.Partitions && len(c.keys.keys) > 0 {
+		addf(&u.Conflicts, stale+" Stop all producers of %[1]s, add --force, and start them again afterwards.", t.Name, newer, a.target.Partitions)
+	} else if newer != a.target.Partitions {
+		addf(&u.Notes, stale+" None has written a key to the newer topic; restart those that may do so.", t.Name, newer, a.target.Partitions)
+	}
+	return nil
+}
+
+// drain waits for the last writes to a held topic, and fails if a transaction has started since the plan.
+func (u *undoer) drain(ctx context.Context, topic string) error {
+	pause.For(ctx, drainTime)
+	now := u.newPart()
+	if now.findTransactionalProducers(ctx, topic); len(now.Conflicts) > 0 && !u.force {
+		return fmt.Errorf("%s was not replaced because of a conflict: %s", topic, now.Conflicts[0])
+	}
+	return ctx.Err()
+}
+
+// checkReplaced returns a transient error until no broker lists a topic as lacking its name. Before
+// that, the name may stand for the newer topic.
+func (u *undoer) checkReplaced(ctx context.Context, t *keptTopic) error {
+	all, err := u.keptTopics(ctx, changes.KeptQuery{Live: true})
+	if findKept(all, t.ID) != nil {
+		return remote.Reword(remote.ErrNoLeader, "not all nodes report that topic "+t.Name+" is restored")
+	}
+	return err
 }
 
 // countRecords counts offsets, which include transaction markers and compacted records.
@@ -155,22 +250,16 @@ func (u *undoer) findTransactionalProducers(ctx context.Context, topic string) {
 	}
 }
 
-// reviewDisplaced deletes the displaced topics that are empty, and reports the others. Their sizes are
-// final only now.
+// reviewDisplaced deletes the displaced topics that could not be appended if they are empty, and reports
+// the others. Their sizes are final only now.
 func (u *undoer) reviewDisplaced(ctx context.Context, restored []*keptTopic) error {
 	all, err := u.keptTopics(ctx, changes.KeptQuery{Live: true})
 	if err != nil {
 		return err
 	}
-	u.Next = nil
-	var appendable []string
+	var next, unreverted []string
 	for _, t := range all {
-		at := slices.IndexFunc(restored, func(r *keptTopic) bool { return r.Name == t.DisplacedFrom })
-		if at >= 0 && t.LiveAs == "" && t.AwaitsAppend() {
-			addf(&u.Next, "Topic %s may have records that were written to %s since its deletion. It has been deleted too, and is kept until %s.", t.Name, t.DisplacedFrom, formatTime(t.ExpiresMs))
-			appendable = append(appendable, t.DisplacedFrom)
-		}
-		if at < 0 || t.LiveAs == "" || t.Appended {
+		if t.LiveAs == "" || t.Appended || !slices.ContainsFunc(restored, func(r *keptTopic) bool { return r.Name == t.DisplacedFrom }) {
 			continue
 		}
 		if err := u.checkOnline(ctx, t.LiveAs); err != nil {
@@ -185,21 +274,18 @@ func (u *undoer) reviewDisplaced(ctx context.Context, restored []*keptTopic) err
 		if err != nil {
 			return fmt.Errorf("topic %s is restored, but checking %s failed: %w", t.DisplacedFrom, t.LiveAs, err)
 		}
+		const has = "Topic %s has the %d records that were written to %s since its deletion."
 		switch {
 		case records == 0:
-			continue
 		case t.Mirror:
-			addf(&u.Next, "%s", mirrorCopyAdvice(t))
-			continue
-		}
-		addf(&u.Next, "Topic %s has the %d records that were written to %s since its deletion.", t.LiveAs, records, t.DisplacedFrom)
-		if acceptsAppend(restored[at]) {
-			appendable = append(appendable, t.DisplacedFrom)
+			addf(&next, "%s", mirrorCopyAdvice(t))
+		case t.AwaitsAppend():
+			addf(&unreverted, has+" To append them, run: odradek undo --topic %[1]s --append", t.LiveAs, records, t.DisplacedFrom)
+		default:
+			addf(&next, has, t.LiveAs, records, t.DisplacedFrom)
 		}
 	}
-	if len(appendable) > 0 {
-		addf(&u.Next, "%s", appendAdvice(appendable))
-	}
+	u.Next, u.Unreverted = append(u.Next, next...), append(u.Unreverted, unreverted...)
 	return nil
 }
 
@@ -208,14 +294,4 @@ func acceptsAppend(t *keptTopic) bool { return !t.Mirror && !isInternal(t.Name) 
 func mirrorCopyAdvice(t *keptTopic) string {
 	return fmt.Sprintf("Topic %s is a mirror's copy of the source's %s, so appending it would duplicate records. "+
 		"Delete it once odradek mirror status shows that %[2]s has caught up without gaps.", t.LiveAs, t.DisplacedFrom)
-}
-
-func appendAdvice(topics []string) string {
-	patterns := make([]string, len(topics))
-	for i, name := range topics {
-		patterns[i] = regexp.QuoteMeta(name)
-	}
-	slices.Sort(patterns)
-	patterns = slices.Compact(patterns)
-	return fmt.Sprintf("The newer records can be appended to the restored ones. %s To do that, run: odradek undo --topic %s --append", appendEffects, quote.Shell(strings.Join(patterns, "|")))
 }

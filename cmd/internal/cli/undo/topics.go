@@ -97,15 +97,37 @@ func (u *undoer) selectKept(ctx context.Context, selector string) ([]*keptTopic,
 		matches = func(t *keptTopic) bool { return pattern.MatchString(t.Name) && (u.erase || t.DisplacedFrom == "") }
 	}
 	if topics = slices.DeleteFunc(topics, func(t *keptTopic) bool { return !matches(t) }); len(topics) == 0 {
-		return nil, fmt.Errorf("no deleted topic %s is kept: it has expired, was erased or restored, or you lack Describe on it. "+
+		return nil, notKept(fmt.Sprintf("no deleted topic %s is kept: it has expired, was erased or restored, or you lack Describe on it. "+
 			"If it was restored under another name, --replace needs Read and Delete on that name. "+
-			"odradek restore reads a tiered topic from the object store. To revert a setting, pass its ID from odradek changes", selector)
+			"odradek restore reads a tiered topic from the object store. To revert a setting, pass its ID from odradek changes", selector))
 	}
 	return topics, nil
 }
 
+// notKept is the error for a selector that matches no topic.
+type notKept string
+
+func (n notKept) Error() string { return string(n) }
+
+// planResumption plans the appends of an interrupted --replace, whose topics have their names back. It
+// leaves out the names of the topics in restoring.
+func (u *undoer) planResumption(ctx context.Context, selector string, restoring []*keptTopic) error {
+	selects, err := selectDisplaced(selector)
+	if err != nil {
+		return err
+	}
+	return u.planPending(ctx, func(t *keptTopic) bool {
+		return selects(t) && !t.Mirror && !slices.ContainsFunc(restoring, func(r *keptTopic) bool { return r.Name == t.DisplacedFrom || r.ID == t.ID })
+	})
+}
+
 func (u *undoer) planTopics(ctx context.Context, selector string) error {
 	topics, err := u.selectKept(ctx, selector)
+	if u.replace && (err == nil || errors.As(err, new(notKept))) {
+		if err := u.planResumption(ctx, selector, topics); err != nil || len(topics) == 0 && len(u.actions) > 0 {
+			return err
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -56,11 +56,16 @@ type undoer struct {
 
 	client  *kgo.Client
 	retrier remote.Retrier
-	// batchLimits maps the topics that --append writes to their max.message.bytes.
+	// batchLimits maps the topics that an append writes to their max.message.bytes.
 	batchLimits sync.Map
 	// owner identifies this command in its claims to append.
 	owner string
 	plan
+}
+
+// newPart returns an undoer with the same client and options, and an empty plan.
+func (u *undoer) newPart() *undoer {
+	return &undoer{client: u.client, retrier: u.retrier, since: u.since, replace: u.replace, execute: u.execute, force: u.force, partitioner: u.partitioner, owner: u.owner}
 }
 
 func undoCommand() *cobra.Command {
@@ -74,11 +79,12 @@ func undoCommand() *cobra.Command {
 			"A topic returns with its records, its settings and its groups' offsets. That needs Read on its old name and Create on its new one. " +
 			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
 			"A mirror topic that returns under another name becomes an ordinary topic.\n" +
-			"If a newer topic has the name, --replace renames that one to _odradek-replaced-ID, which needs Delete. It keeps the ACLs of NAME, and accepts no records. " +
-			"--append then copies its records to the restored topic, even if it has been deleted since. That needs Read, Write, Delete and DescribeConfigs.\n" +
+			"If a newer topic has the name, --replace renames that one to _odradek-replaced-ID, appends its records to the restored topic, and deletes it. " +
+			"Meanwhile, producers get a retriable error, so that each key's records stay in order. That also needs Write and Delete. " +
+			"If the command is interrupted, repeat it, or finish it with --append.\n" +
 			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
 			"Records that retention, compaction or DeleteRecords have removed do not return.",
-		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --topic orders --append --execute\n  odradek undo --group billing\n  odradek undo --group billing --since -30m\n  odradek undo --since -10m --user alice --replace\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
+		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --group billing\n  odradek undo --group billing --since -30m\n  odradek undo --since -10m --user alice --replace\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	seeds, flags := remote.BootstrapFlags(command), command.Flags()
@@ -87,9 +93,9 @@ func undoCommand() *cobra.Command {
 	flags.StringVar(&u.since, "since", "", "revert all changes since this time or, with --group, restore its offsets as they were then: "+cmdutil.TimeForms)
 	flags.StringVar(&u.user, "user", "", "with --since: revert only this user's changes")
 	flags.StringVar(&u.as, "as", "", "restore a topic under this name; by default its own or, if that is taken, NAME-restored")
-	flags.BoolVar(&u.replace, "replace", false, "give each topic its own name, also if a newer topic has it, or if it was restored under another")
-	flags.BoolVar(&u.appends, "append", false, "append the records of the topics that --replace has renamed to the restored ones, and then delete the renamed ones")
-	flags.StringVar(&u.partitioner, "partitioner", "", "with --append: place the keys that the restored topic lacks by "+partitionerChoices+"; by default as in the restored topic")
+	flags.BoolVar(&u.replace, "replace", false, "give each topic its own name, also if it was restored under another, and append the records of a newer topic that has the name")
+	flags.BoolVar(&u.appends, "append", false, "finish an interrupted --replace: append the records of the renamed topics to the restored ones, and delete the renamed ones")
+	flags.StringVar(&u.partitioner, "partitioner", "", "with --replace or --append: place the keys that the restored topic lacks by "+partitionerChoices+"; by default as in the restored topic")
 	flags.BoolVar(&u.erase, "erase", false, "erase the deleted topics from the nodes' disks instead of restoring them; needs Delete")
 	flags.BoolVar(&u.execute, "execute", false, "execute the plan")
 	flags.BoolVar(&u.force, "force", false, "execute it despite conflicts, such as a later change")
@@ -115,12 +121,12 @@ func undoCommand() *cobra.Command {
 			return errors.New("--group must not be empty")
 		case u.appends && u.topic == "":
 			return errors.New("--append needs --topic")
-		case flags.Changed("partitioner") && (!u.appends || partitioners[u.partitioner] == nil && u.partitioner != keepNumbers):
-			return fmt.Errorf("--partitioner needs --append, and must be %s", partitionerChoices)
+		case flags.Changed("partitioner") && (!u.appends && !u.replace || partitioners[u.partitioner] == nil && u.partitioner != keepNumbers):
+			return fmt.Errorf("--partitioner needs --replace or --append, and must be %s", partitionerChoices)
 		case !u.execute:
 			remote.MarkDryRun(command)
 		}
-		if u.client, err = remote.Connect(command, *seeds, u.producerOptions()...); err != nil {
+		if u.client, err = remote.Connect(command, *seeds); err != nil {
 			return err
 		}
 		defer u.client.Close()

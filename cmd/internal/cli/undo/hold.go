@@ -1,0 +1,165 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/base/pause"
+	"odradek/broker/protocol/changes"
+	"odradek/cmd/internal/cli/remote"
+)
+
+const (
+	// holdRenewal is how often a hold is renewed while the command waits or reads.
+	holdRenewal = changes.HoldDuration / 10
+	// drainTime lets the writes that a leader accepted before the hold be acknowledged. A producer whose
+	// write the exchange interrupts would send it to the restored topic too.
+	drainTime = 500 * time.Millisecond
+)
+
+// heldAppend appends displaced topics while the cluster holds the producers of their former name, so
+// that no later record of a key precedes the appended ones.
+type heldAppend struct {
+	*undoer
+	name    string
+	selects func(*keptTopic) bool
+	// exchange, unless it is nil, displaces those topics first. prepare runs before that.
+	exchange *undoer
+	prepare  func(context.Context) error
+}
+
+// addToPlan fails unless every broker can hold the producers.
+func (h *heldAppend) addToPlan(ctx context.Context) error {
+	cluster, err := remote.Metadata(ctx, h.client)
+	if err != nil {
+		return err
+	}
+	for _, b := range cluster.Brokers {
+		_, err := changes.Call[any](ctx, h.client.Broker(int(b.NodeID)), changes.OpHold, changes.Target{Name: h.name, Hold: changes.HoldStart, ValidateOnly: true})
+		if err != nil {
+			return fmt.Errorf("node %d can't hold the producers of %s: %w", b.NodeID, h.name, explainOldRelease(err))
+		}
+	}
+	addf(&h.Notes, "The producers of %s get a retriable error until the records are appended. They fail if that outlasts their retries.", h.name)
+	h.actions = append(h.actions, h.run)
+	return nil
+}
+
+func explainOldRelease(err error) error {
+	if errors.Is(err, kerr.InvalidRequest) {
+		return errors.New("a node runs a release before 0.9.0; complete the upgrade, or stop the producers and use that release's command")
+	}
+	return err
+}
+
+func (u *undoer) changeHold(ctx context.Context, name string, change changes.Hold) error {
+	_, err := changes.CallAny[any](ctx, u.client, changes.OpHold, changes.Target{Name: name, Hold: change})
+	return err
+}
+
+func (h *heldAppend) run(ctx context.Context) error {
+	// A broker responds once it knows of the hold.
+	if _, err := changes.CallAll[any](ctx, h.client, changes.OpHold, changes.Target{Name: h.name, Hold: changes.HoldStart}); err != nil {
+		return err
+	}
+	renewing, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		for pause.For(renewing, holdRenewal) {
+			_ = h.changeHold(renewing, h.name, changes.HoldRenew) // the append notices if the hold has ended
+		}
+	}()
+	if h.prepare != nil {
+		if err := h.prepare(ctx); err != nil {
+			return errors.Join(err, h.release(ctx))
+		}
+	}
+	if err := h.exchangeAndAppend(ctx); err != nil {
+		return fmt.Errorf("%w\nThe producers of %s stay held for %.0f minutes, so that repeating this command can still keep the order of their records",
+			err, h.name, changes.HoldDuration.Minutes())
+	}
+	return h.release(ctx)
+}
+
+func (h *heldAppend) release(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	return h.retrier.Do(ctx, h.client, nil, func() error {
+		_, err := changes.CallAll[any](ctx, h.client, changes.OpHold, changes.Target{Name: h.name, Hold: changes.HoldRelease})
+		return err
+	})
+}
+
+// exchangeAndAppend plans the append again, because only now are the records of both topics final.
+func (h *heldAppend) exchangeAndAppend(ctx context.Context) (err error) {
+	if h.exchange != nil {
+		if err := h.exchange.runActions(ctx); err != nil {
+			return err
+		}
+	}
+	// A new client has cached nothing about the topic that had the name before. It does not compress,
+	// because a topic's consumers may lack a codec that its own producers don't use.
+	part := h.newPart()
+	part.client, err = kgo.NewClient(append(slices.Clone(h.client.Opts()), kgo.ClientID(changes.AppendClientID), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytesFn(part.batchBytesMax), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	if err != nil {
+		return err
+	}
+	defer part.client.Close()
+	appenders, err := h.inspectSources(ctx, part)
+	if err != nil {
+		return err
+	}
+	for _, a := range appenders {
+		if err := a.copyAll(ctx); err != nil {
+			return err
+		}
+		if err := a.retrier.Do(ctx, a.client, nil, func() error { return a.retireDisplaced(ctx, a.source) }); err != nil {
+			return err
+		}
+		if a.records > 0 {
+			addf(&h.Next, "Appended %s to %s.", english.Plural(int(a.records), "record", ""), h.name)
+		}
+	}
+	return nil
+}
+
+// inspectSources returns the appenders once all their sources exist, and restores those that don't.
+func (h *heldAppend) inspectSources(ctx context.Context, part *undoer) (appenders []*appender, err error) {
+	for {
+		err := h.retrier.Do(ctx, part.client, nil, func() (err error) {
+			part.plan = plan{}
+			appenders, err = part.planSources(ctx, func(t *keptTopic) bool { return t.DisplacedFrom == h.name && h.selects(t) })
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		for _, conflict := range part.Conflicts {
+			if !h.force {
+				return nil, fmt.Errorf("nothing was appended to %s because of a conflict: %s To proceed anyway, add --force", h.name, conflict)
+			} else if !slices.Contains(h.Conflicts, conflict) {
+				addf(&h.Next, "Conflict: %s", conflict)
+			}
+		}
+		if len(part.actions) == 0 {
+			return appenders, nil
+		}
+		if err := part.runActions(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (u *undoer) batchBytesMax(topic string) int32 {
+	if limit, known := u.batchLimits.Load(topic); known {
+		return limit.(int32)
+	}
+	return chunkBytes
+}
