@@ -89,6 +89,13 @@ func (c *Cluster) SettingsAt(number int, at Duration) map[string]string {
 	if settings == nil {
 		settings = map[string]string{}
 	}
+	if c.needsKafkaReplication() {
+		for _, key := range []string{"default.replication.factor", "min.insync.replicas"} {
+			if settings[key] == "" {
+				settings[key] = "1"
+			}
+		}
+	}
 	for _, own := range c.Own {
 		if own.Node == number && own.From <= at {
 			maps.Copy(settings, own.Config)

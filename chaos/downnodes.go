@@ -145,6 +145,9 @@ func (p *Plan) MinInsyncReplicasMax(topic string) int {
 	for _, t := range versions {
 		configs := []map[string]string{t.Config}
 		if t.Config[key] == "" {
+			if p.Cluster.Nodes >= 3 && p.Cluster.SettingsOf(1)[key] == "" {
+				most = max(most, 2) // the default of three brokers
+			}
 			configs = append(configs, p.Cluster.Config)
 			for _, own := range p.Cluster.Own {
 				configs = append(configs, own.Config)

@@ -28,6 +28,13 @@ func (c *Cluster) useDefaults() {
 	}
 }
 
+// needsKafkaReplication reports whether the nodes are given Kafka's defaults for replication, which a
+// plan assumes where it sets nothing. Clusters as useDefaults makes them run with odradek's own.
+func (c *Cluster) needsKafkaReplication() bool {
+	return c.Nodes > 1 && (slices.ContainsFunc(slices.Collect(maps.Keys(c.Config)), clusterTimingKeys.match) ||
+		slices.ContainsFunc(c.Topics, func(t Topic) bool { return t.Config["min.insync.replicas"] == "" }))
+}
+
 // setsTimeouts reports whether a plan differs from the default timeouts or election rules.
 func (p *Plan) setsTimeouts() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(p.Cluster.Config)), clusterTimingKeys.match)

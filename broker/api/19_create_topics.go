@@ -8,6 +8,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
+	"odradek/broker/metadata"
 	"odradek/broker/protocol/restored"
 )
 
@@ -111,6 +112,13 @@ func (h *Handler) partitionsWanted(topic *kmsg.CreateTopicsRequestTopic) int {
 		return int(h.node.NumPartitions)
 	}
 	return max(int(topic.NumPartitions), 0)
+}
+
+// defaultReplicationFactor returns the number of replicas that a topic would be created with, if its
+// request named none and this node were the active controller.
+func (h *Handler) defaultReplicationFactor(img *metadata.Image) int16 {
+	factor, _ := img.DefaultReplicationFactor(h.layers(img).Static, h.node.ReplicationFactor)
+	return factor
 }
 
 func failedCreation(topic string, err error) kmsg.CreateTopicsResponseTopic {

@@ -109,7 +109,7 @@ func (h *Handler) entriesOf(c call, img *metadata.Image, requested *kmsg.Describ
 		if err := h.checkOwnID(name); err != nil {
 			return nil, err
 		}
-		return withBrokerID(h.layers(img).DescribeBroker()), nil
+		return withBrokerID(withReplicationFactor(h.layers(img).DescribeBroker(), h.defaultReplicationFactor(img))), nil
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		return h.describeLoggers(c, name)
 	case kmsg.ConfigResourceTypeGroupConfig:
@@ -130,6 +130,17 @@ func (h *Handler) entriesOf(c call, img *metadata.Image, requested *kmsg.Describ
 		return config.DescribeClientMetrics(img.Config(metadata.ConfigResource{Type: metadata.ResourceClientMetrics, Name: name})), nil
 	}
 	return nil, configErrorf(kerr.InvalidRequest, "Unsupported resource type: %d", requested.ResourceType)
+}
+
+// withReplicationFactor describes the default of default.replication.factor, which depends on the
+// cluster, as factor.
+func withReplicationFactor(entries []config.Entry, factor int16) []config.Entry {
+	entry := &entries[slices.IndexFunc(entries, func(e config.Entry) bool { return e.Key.Name == "default.replication.factor" })]
+	if entry.Source == config.SourceDefault {
+		entry.Value = strconv.Itoa(int(factor))
+		entry.Synonyms[0].Value = entry.Value
+	}
+	return entries
 }
 
 // withBrokerID describes node.id under its old name too, as Kafka does.

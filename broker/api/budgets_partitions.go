@@ -35,7 +35,7 @@ func (p *partitionCharges) admitTopic(topic *kmsg.CreateTopicsRequestTopic) erro
 	if len(topic.ReplicaAssignment) > 0 {
 		factor = len(topic.ReplicaAssignment[0].Replicas)
 	} else if factor == -1 {
-		factor = int(p.h.node.ReplicationFactor)
+		factor = int(p.h.defaultReplicationFactor(p.h.Controller.Image()))
 	}
 	return p.admit(topic.Topic, p.h.partitionsWanted(topic), factor)
 }

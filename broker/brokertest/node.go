@@ -134,6 +134,10 @@ func (n *Node) properties() []config.Property {
 		{Key: "controller.quorum.voters", Value: strings.Join(voters, ",")},
 		{Key: "default.replication.factor", Value: replicas},
 	}
+	if n.cluster.options.nodes >= replicationMax {
+		// Tests stop nodes at will, and expect Kafka's default.
+		own = append(own, config.Property{Key: "min.insync.replicas", Value: "1"})
+	}
 	return append(own, n.cluster.options.properties...)
 }
 

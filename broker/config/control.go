@@ -52,6 +52,6 @@ var controlKeys = table(func(c *Control) []Key {
 		{Name: "num.partitions", Field: &c.NumPartitions, Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,
 			Doc: "Default number of partitions for a new topic. The active controller's value applies, unless a broker that sets the key creates the topic automatically."},
 		{Name: "default.replication.factor", Field: &c.ReplicationFactor, Type: Int, Default: "1", Importance: Medium, Agreement: OfLeader,
-			Doc: "Default replication factor for a new topic. The active controller's value applies, unless a broker that sets the key creates the topic automatically."},
+			Doc: "Default replication factor for a new topic. If it is unset in a cluster that was created by release 0.9.0 or later, a topic gets 3 replicas, or one on each broker until three have joined. The active controller's value applies, unless a broker that sets the key creates the topic automatically."},
 	}
 })

@@ -57,7 +57,7 @@ var topicDefaultKeys = table(func(t *Topic) []Key {
 		{Name: "log.cleaner.min.compaction.lag.ms", Type: Long, Default: "0", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, Dynamic: true,
 			Doc: "Default of min.compaction.lag.ms."},
 		{Name: "min.insync.replicas", Type: Int, Default: "1", Rule: atLeast(1), Importance: High, Agreement: OneValue, Dynamic: true,
-			Doc: "Default of the topics' min.insync.replicas. It has one value for the whole cluster: a new cluster takes it from the file of its first active controller, and after that it can only be changed dynamically."},
+			Doc: "Default of the topics' min.insync.replicas. It has one value for the whole cluster: a new cluster takes it from the file of its first active controller, and after that it can only be changed dynamically. If that file sets neither this key nor a default.replication.factor below 3, it becomes 2 when the cluster has three brokers."},
 		{Name: "log.preallocate", Type: Boolean, Default: "false", Importance: Medium, Agreement: Own, Dynamic: true,
 			Doc: "Default of preallocate."},
 		{Name: "log.retention.bytes", Type: Long, Default: "-1", Importance: High, Agreement: OfLeader, Dynamic: true,

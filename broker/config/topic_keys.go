@@ -87,7 +87,7 @@ var topicKeys = table(func(t *Topic) []Key {
 		{Name: "leader.replication.throttled.replicas", Type: List, Rule: throttledReplicas, Importance: Medium, Dynamic: true,
 			Doc: "Replicas whose fetching is throttled on the leader's side."},
 		{Name: ReplicationGoal, Type: Int, Null: true, Rule: atLeast(1), Importance: Low, Dynamic: true, Internal: true,
-			Doc: "Target replication factor, reached when there are enough nodes. The key is removed then, or by a reassignment. Coordinator topics and _schemas are created with it if there are too few nodes."},
+			Doc: "Target replication factor, reached when there are enough nodes. The key is removed then, or by a reassignment. Coordinator topics, _schemas and topics with the default replication factor are created with it if there are too few nodes."},
 		{Name: MirrorSource, Field: &t.MirrorSource, Type: String, Null: true, Rule: mirrorSources, Importance: Medium, Dynamic: true, WhenSet: true,
 			Doc: "Cluster ID and topic ID of the topic that this one mirrors, as CLUSTER/TOPIC. Producers are rejected, and `odradek mirror` writes the records at their original offsets. Deleting the key makes the topic an ordinary one again. Not one of Kafka's keys."},
 		{Name: MirrorPaused, Type: Boolean, Default: "false", Importance: Low, Dynamic: true, WhenSet: true,

@@ -279,6 +279,7 @@ func (a *active) guard(plan *decide.Plan, decision func()) bool {
 func (a *active) decideBeforeRequests(plan *decide.Plan, batch []*pending, now time.Time) (distrusted bool) {
 	a.guard(plan, func() {
 		plan.AddFirstUsers(a.c.cfg.Users)
+		plan.AddReplicationDefaults()
 		plan.NameCluster(a.c.newClusterID())
 	})
 	a.guard(plan, plan.SettleOneValues)
@@ -299,6 +300,7 @@ func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKe
 	}
 	a.guard(plan, func() { balanced = a.decideBalance(plan, now) })
 	a.guard(plan, func() { a.balancer.decide(plan, now) })
+	a.guard(plan, plan.RaiseMinISR)
 	a.guard(plan, plan.RaiseAboveUnknownLogs)
 	if now.Sub(a.keptChecked) >= keptCheckInterval {
 		a.keptChecked = now

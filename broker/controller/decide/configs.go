@@ -35,6 +35,9 @@ func (p *Plan) IncrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest)
 		if f == nil {
 			f = p.replaceConfigs(resource, next, req.ValidateOnly)
 		}
+		if f == nil && !req.ValidateOnly {
+			p.keepChosenMinISR(resource, rr.Configs)
+		}
 		result.ErrorCode, result.ErrorMessage = f.wire()
 		resp.Resources = append(resp.Resources, result)
 	}

@@ -11,6 +11,9 @@ import (
 // growTopics adds replicas to the topics that were created with fewer than their
 // config.ReplicationGoal. It is called when a node is unfenced.
 func (p *Plan) growTopics() {
+	if p.Image().Servers() < 2 {
+		return // every topic of a single broker may have a goal
+	}
 	for resource, set := range p.Image().ConfigsOfType(metadata.ResourceTopic) {
 		if set[config.ReplicationGoal] != "" {
 			p.growTopic(resource)

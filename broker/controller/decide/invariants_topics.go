@@ -98,7 +98,8 @@ func (e effect) topicAsRequested(want *kmsg.CreateTopicsRequestTopic, code int16
 		count = int(e.settings.NumPartitions)
 	}
 	if factor == -1 {
-		factor = int(e.settings.ReplicationFactor)
+		initial, _ := e.before.DefaultReplicationFactor(e.settings.Static, e.settings.ReplicationFactor)
+		factor = int(initial)
 	}
 	var manual [][]int32
 	if len(want.ReplicaAssignment) > 0 && code == 0 {

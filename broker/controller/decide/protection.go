@@ -50,5 +50,6 @@ func (p *Plan) checkProtection(resource metadata.ConfigResource, next map[string
 // survivesOmission reports whether a setting stays if AlterConfigs omits it. Clients can't see the
 // internal keys, and a tool that doesn't know of the protection must not remove it.
 func survivesOmission(key, value string) bool {
-	return slices.Contains(config.Notes, key) || key == config.DeletionProtection && config.IsProtected(map[string]string{key: value})
+	return slices.Contains(config.Notes, key) || key == config.ReplicationGoal ||
+		key == config.DeletionProtection && config.IsProtected(map[string]string{key: value})
 }

@@ -3,6 +3,7 @@ package decide
 import (
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -120,7 +121,7 @@ func (p *Plan) ordinaryTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *f
 		topic.assignments, f = p.manualAssignments(want)
 		topic.configs[config.PinnedTopic] = "true"
 	} else {
-		topic.assignments, f = p.automaticAssignments(want)
+		topic.assignments, f = p.automaticAssignments(want, topic.configs)
 	}
 	return topic, f
 }
@@ -158,7 +159,9 @@ func (p *Plan) checkCollision(name string) *failure {
 	return nil
 }
 
-func (p *Plan) automaticAssignments(want *kmsg.CreateTopicsRequestTopic) ([][]int32, *failure) {
+// automaticAssignments places a topic's replicas. It adds a replication goal to configs if the cluster
+// has too few brokers for its default.
+func (p *Plan) automaticAssignments(want *kmsg.CreateTopicsRequestTopic, configs map[string]string) ([][]int32, *failure) {
 	count, factor := want.NumPartitions, want.ReplicationFactor
 	if factor < -1 || factor == 0 {
 		return nil, failf(kerr.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
@@ -170,7 +173,11 @@ func (p *Plan) automaticAssignments(want *kmsg.CreateTopicsRequestTopic) ([][]in
 		count = p.settings.NumPartitions
 	}
 	if factor == -1 {
-		factor = p.settings.ReplicationFactor
+		var grows bool
+		factor, grows = p.Image().DefaultReplicationFactor(p.settings.Static, p.settings.ReplicationFactor)
+		if grows && configs[config.ReplicationGoal] == "" {
+			configs[config.ReplicationGoal] = strconv.Itoa(metadata.SafeReplicationFactor)
+		}
 	}
 	if count > partitionsPerRequestMax {
 		return nil, tooManyPartitions

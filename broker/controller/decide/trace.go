@@ -142,7 +142,7 @@ func (t *trace) observeConfig(img *metadata.Image, r *metadata.ConfigRecord) {
 		metadata.ResourceTopic: changes.Topic, metadata.ResourceBroker: changes.Broker,
 		metadata.ResourceGroup: changes.Group, metadata.ResourceClientMetrics: changes.ClientMetrics,
 	}[r.Resource.Type]
-	if kind == "" || r.Key == config.ThrottleUndo || t.origin.Action != changes.Configure && slices.Contains(config.Notes, r.Key) {
+	if kind == "" || r.Key == config.ThrottleUndo || t.origin.Action != changes.Configure && (slices.Contains(config.Notes, r.Key) || r.Key == config.ReplicationGoal) {
 		return
 	}
 	old, had := img.Config(r.Resource)[r.Key]

@@ -27,6 +27,7 @@ var (
 // change.
 func (p *planner) adaptTopic(t *Topic) {
 	removeKeys(t.Settings, internalKeys)
+	delete(t.Settings, config.ReplicationGoal) // the topic gets the replication factor that the plan shows
 	if removed := removeKeys(t.Settings, nodeKeys); len(removed) > 0 {
 		t.remarks.changef("%s: settings that refer to the source's nodes are dropped: %s.", t.Name, strings.Join(removed, ", "))
 	}
