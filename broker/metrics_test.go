@@ -141,7 +141,7 @@ func (c *testCluster) awaitSums(sums map[string]float64) {
 func TestMetricsShowLagAndImbalanceAfterNodeLoss(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testMax)
 	defer cancel()
-	c := startCluster(t, 3, config.Property{Key: "metrics.partitions.enable", Value: "true"})
+	c := startCluster(t, 3, config.Property{Key: "metrics.partitions.enable", Value: "true"}, config.Property{Key: "min.insync.replicas", Value: "1"})
 	client := c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	create(ctx, t, client, "t", []int32{3, 1})
 	produce(ctx, t, client, "t", 1, 4)
