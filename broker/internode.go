@@ -151,7 +151,12 @@ func (b *Broker) addMechanisms(door *secure.Door, l config.Listener) error {
 		if m.Name == sasl.OAuthBearer {
 			continue // nodes have no tokens
 		}
-		newExchange := exchangeFactory(m, nil)
+		newExchange := func() sasl.Exchange {
+			return sasl.NewPlain(func(user string) (string, bool) {
+				password, known := m.Passwords[user]
+				return password, known
+			})
+		}
 		if number, isScram := scramNumbers[m.Name]; isScram {
 			if err := b.openNodeUsers(l); err != nil {
 				return err

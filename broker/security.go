@@ -218,27 +218,13 @@ func (b *Broker) authentication(listener config.Listener, g *listenerSecurity) *
 	}
 	a := &server.Authentication{FrameBytesMax: int(listener.SASL.RequestBytesMax), FailureDelay: listener.SASL.FailureDelay}
 	for _, m := range listener.SASL.Mechanisms {
-		newExchange := exchangeFactory(m, b.users.accounts)
+		newExchange := func() sasl.Exchange { return b.newPasswordExchange(m.Name, g) }
 		if m.Name == sasl.OAuthBearer {
 			newExchange = func() sasl.Exchange { return sasl.NewOAuthBearer(g.checkToken) }
 		}
 		a.Mechanisms = append(a.Mechanisms, sasl.Mechanism{Name: m.Name, SessionMax: m.SessionMax, Begin: newExchange})
 	}
 	return a
-}
-
-// exchangeFactory returns a function that starts a SCRAM or PLAIN exchange. accounts looks up SCRAM
-// accounts.
-func exchangeFactory(m config.Mechanism, accounts func(mechanism int8) sasl.Accounts) func() sasl.Exchange {
-	if number, isScram := scramNumbers[m.Name]; isScram {
-		return func() sasl.Exchange { return sasl.NewScram(scramHashes[number], accounts(number)) }
-	}
-	return func() sasl.Exchange {
-		return sasl.NewPlain(func(user string) (string, bool) {
-			password, known := m.Passwords[user]
-			return password, known
-		})
-	}
 }
 
 // warnOfOpenListeners logs the listeners that other machines can use without authentication.

@@ -109,3 +109,13 @@ func (i *Image) BrokerCount() (n int) {
 	}
 	return n
 }
+
+// HasUser reports whether a user has a credential for any SCRAM mechanism.
+func (i *Image) HasUser(name string) bool {
+	for _, mechanism := range ScramMechanisms {
+		if i.Credential(ScramUser{Name: name, Mechanism: mechanism}) != nil {
+			return true
+		}
+	}
+	return false
+}

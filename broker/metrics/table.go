@@ -187,7 +187,7 @@ var (
 	AuthenticationFailures = define(Metric{Name: "odradek_authentication_failures_total", Kind: Counter, Part: "Connections", Labels: []string{"listener"},
 		Help: "Connections that were closed because the client or node did not authenticate."})
 	ConnectionsRejected = define(Metric{Name: "odradek_connections_rejected_total", Kind: Counter, Part: "Connections", Labels: []string{"reason"},
-		Help: "Connections that were closed without a response: unsupported_version, unknown_api, malformed_request, request_size, unexpected_tls, connections_per_ip or connections_max."})
+		Help: "Connections that were closed without a response: unsupported_version, unknown_api, malformed_request, request_size, unexpected_tls, connections_per_ip or connections_max. The reason failed_login counts rejected passwords."})
 	CertificateExpiry = define(Metric{Name: "odradek_certificate_expiry_timestamp_seconds", Part: "Connections", Labels: []string{"listener"},
 		Help: "When the node's certificate or one of its intermediate CAs expires, in seconds since 1970."})
 )

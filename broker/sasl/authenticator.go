@@ -33,6 +33,7 @@ type Authenticator struct {
 	bare       bool       // the exchange's messages have no Kafka header
 	rejection  string     // if not empty, why the exchange must fail
 	identity   *Identity  // nil until the client has authenticated
+	credential Reviewable // of identity; nil if it can't change
 	sessionEnd time.Time  // zero if the session never expires
 	lastReauth time.Time  // start of the last re-authentication
 }
@@ -44,6 +45,9 @@ func NewAuthenticator(mechanisms []Mechanism) *Authenticator {
 
 // Identity returns the authenticated identity, or nil if the client has not authenticated yet.
 func (a *Authenticator) Identity() *Identity { return a.identity }
+
+// Credential returns the credential of the authenticated identity, or nil if it can't change.
+func (a *Authenticator) Credential() Reviewable { return a.credential }
 
 // InProgress returns the mechanism of the exchange in progress, or "" if there is none.
 func (a *Authenticator) InProgress() string {
@@ -164,6 +168,7 @@ func (a *Authenticator) next(message []byte, now time.Time) ([]byte, error) {
 	if a.identity != nil && a.identity.User != identity.User {
 		return nil, &Refusal{fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", a.identity.User, identity.User)}
 	}
+	a.credential, _ = a.exchange.(Reviewable)
 	a.exchange, a.identity = nil, identity
 	a.sessionEnd = identity.Expires
 	if limit := a.mechanism.SessionMax; limit > 0 && (a.sessionEnd.IsZero() || now.Add(limit).Before(a.sessionEnd)) {

@@ -111,6 +111,7 @@ func (c *conn) finishSASLStep(err error) {
 	}
 	identity := c.auth.Identity()
 	c.completeLogin()
+	c.startSession(identity.User)
 	c.reader.SetPool(c.server.pool)
 	c.reader.SetMax(c.server.config.FrameBytesMax)
 	if c.peer.LoginPending || identity.User != c.peer.Principal.Name || identity.ByToken != c.peer.ByToken || identity.Groups != c.peer.Groups {

@@ -70,6 +70,7 @@ type conn struct {
 	frames    uint64    // incremented for each frame read
 	produced  latencies // of the produce requests that were completed since the last frame was read
 	lastCheck snapshot  // state at the reaper's last check
+	session   session
 	closed    bool
 	// disconnecting is set once a call has requested the close. Later calls could get no response, so
 	// they are not handled: the client's retry would repeat their effect.
@@ -132,6 +133,7 @@ func (c *conn) close(reason error) {
 	}
 	c.closed = true
 	c.reaper.Stop()
+	c.session.stopGrace()
 	c.reportProgress(c.queue.responseBytes)
 	var unsent []wire.Response
 	for call := c.queue.head; call != nil; call = call.next {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"odradek/broker/base/logins"
 	"odradek/broker/env"
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/sasl"
 	"odradek/broker/wire"
 )
@@ -71,7 +73,15 @@ func (c *conn) abortLogin(reason error) {
 // reportRejection counts and logs a client that did not authenticate.
 func (c *conn) reportRejection(reason error) {
 	c.server.refused.Add(1)
-	c.server.rejectionLog.Log(c.logger(), slog.LevelInfo, "client refused", "error", reason)
+	logger := c.logger()
+	if failed, ok := errors.AsType[*sasl.LoginError](reason); ok {
+		r := clientload.Rejection{Reason: clientload.FailedLogin, User: fmt.Sprintf("%.*s", clientIDRunesMax, failed.User), Host: ipOf(c.net.RemoteAddr())}
+		if clients := c.server.config.Clients; clients != nil {
+			clients.Rejections.Add(r, time.Now())
+		}
+		logger = logger.With("user", r.User)
+	}
+	c.server.rejectionLog.Log(logger, slog.LevelInfo, "client refused", "error", reason)
 }
 
 // loginReader reads from a connection, and counts the bytes while its login is pending.

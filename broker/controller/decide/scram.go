@@ -44,17 +44,32 @@ func (p *Plan) AlterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 		result.ErrorCode, result.ErrorMessage = decided[name].wire()
 		resp.Results = append(resp.Results, result)
 	}
+	deleted := map[string]bool{} // by principal
 	for _, each := range req.Deletions {
 		if decided[each.Name] == nil {
 			p.add(&metadata.ScramRecord{User: metadata.ScramUser{Name: each.Name, Mechanism: each.Mechanism}, Remove: true})
+			deleted["User:"+each.Name] = !p.Image().HasUser(each.Name)
 		}
 	}
+	p.dropTokensOf(deleted)
 	for _, each := range req.Upsertions {
 		if decided[each.Name] == nil {
 			p.add(&metadata.ScramRecord{User: metadata.ScramUser{Name: each.Name, Mechanism: each.Mechanism}, Credential: credentialOf(&each)})
 		}
 	}
 	return resp
+}
+
+// dropTokensOf removes the delegation tokens with which deleted users could still log in.
+func (p *Plan) dropTokensOf(deleted map[string]bool) {
+	if len(deleted) == 0 {
+		return
+	}
+	for _, t := range p.Image().Tokens() {
+		if deleted[t.Owner] {
+			p.add(t.Record(true))
+		}
+	}
 }
 
 // AddFirstUsers adds the initial SCRAM users to a new cluster, and does nothing if the cluster

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Reason is why a broker has closed a connection without a response. Readers must expect reasons that they
-// don't know.
+// Reason is why a broker has closed a connection without a response, or after a failed login. Readers
+// must expect reasons that they don't know.
 type Reason string
 
 // The reasons, which are also the values of a metric's label.
@@ -22,16 +22,18 @@ const (
 	UnexpectedTLS      Reason = "unexpected_tls"
 	ConnectionsPerIP   Reason = "connections_per_ip"
 	ConnectionsMax     Reason = "connections_max"
+	FailedLogin        Reason = "failed_login"
 )
 
 // Reasons lists all reasons.
-var Reasons = []Reason{UnsupportedVersion, UnknownAPI, MalformedRequest, RequestSize, UnexpectedTLS, ConnectionsPerIP, ConnectionsMax}
+var Reasons = []Reason{UnsupportedVersion, UnknownAPI, MalformedRequest, RequestSize, UnexpectedTLS, ConnectionsPerIP, ConnectionsMax, FailedLogin}
 
 // Rejection describes the connections of one client that were closed for one reason.
 type Rejection struct {
 	Reason         Reason
 	ClientID, Host string // the client ID is empty if no request header could be read
 	Request        string // the latest one's API and version, or empty
+	User           string `json:",omitempty"` // the user of a FailedLogin, who may not exist
 	Count          int64
 	Age            time.Duration // of the latest one
 }
@@ -63,7 +65,7 @@ func (t *Rejections) Add(r Rejection, now time.Time) {
 	}
 	t.totals[r.Reason]++
 	list := t.latest[r.Reason]
-	if i := slices.IndexFunc(list, func(d datedRejection) bool { return d.ClientID == r.ClientID && d.Host == r.Host }); i >= 0 {
+	if i := slices.IndexFunc(list, func(d datedRejection) bool { return d.ClientID == r.ClientID && d.User == r.User && d.Host == r.Host }); i >= 0 {
 		r.Count += list[i].Count
 		list = slices.Delete(list, i, i+1)
 	} else if len(list) == rejectionsMax {

@@ -166,7 +166,7 @@ type Transaction struct {
 // clusterChecks are all checks of a live cluster.
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
-	failedDirs, fullDirs, scarceBudgets, rejectedClients, ineffectiveACLs, lostVoters, cutVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
+	failedDirs, fullDirs, scarceBudgets, rejectedClients, failingLogins, ineffectiveACLs, lostVoters, cutVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
 	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics, displacedTopics,
 }

@@ -42,7 +42,7 @@ func rejectedClients(c *Cluster) (found []Finding) {
 		}
 	}
 	for _, reason := range clientload.Reasons {
-		if f := rejectionFindings[reason]; counts[reason] > 0 {
+		if f, described := rejectionFindings[reason]; described && counts[reason] > 0 {
 			f.What = fmt.Sprintf("clients %s: %s; connections closed: %d", f.What, list(clients[reason]), counts[reason])
 			found = append(found, f)
 		}
