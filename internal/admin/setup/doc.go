@@ -5,5 +5,6 @@
 // other by certificate. ACLs are enforced, and the administrator and the nodes are super users.
 //
 // The file secure.json in the output directory stores the nodes, the users and their passwords.
-// Each run regenerates the other files from it. The CA's key and certificate are never replaced.
+// Each run regenerates the other files from it, but keeps the passwords in existing client files.
+// The CA's key and certificate are never replaced.
 package setup

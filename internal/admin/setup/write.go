@@ -67,14 +67,9 @@ func (c *Cluster) Write() (until time.Time, err error) {
 	if time.Now().After(until) {
 		return until, fmt.Errorf("%s expired at %s: use a new directory", c.AuthorityFile(), until.Format(time.RFC3339))
 	}
-	p := templateData{
-		Cluster: c, Authority: a.CertificatePEM(), AuthorityFile: c.AuthorityFile(), Mechanism: Mechanism, Administrator: Administrator, NodeName: nodeCommonName,
-	}
+	p := c.templateData(a.CertificatePEM())
 	// Write the state first, or a failure could lose the passwords of new users.
-	state, err := c.encode()
-	if err == nil {
-		err = c.write(state, "secure.json")
-	}
+	err = c.writeState()
 	for _, node := range c.Nodes {
 		p.Node = node
 		identity, issueErr := a.Issue(pkix.Name{CommonName: nodeCommonName}, until, node.Names...)
@@ -85,13 +80,13 @@ func (c *Cluster) Write() (until time.Time, err error) {
 		err = errors.Join(
 			c.write([]byte(identity.KeyPEM()+identity.CertificatePEM()+a.IntermediatesPEM()), dir, "node.pem"),
 			c.write([]byte(p.Authority), dir, "ca.pem"),
-			c.writeTemplate(p, "server.properties", dir, "server.properties"),
+			c.writeNodeFile(p),
 		)
 	}
 	for _, user := range c.Users {
 		p.User = user
-		for _, kind := range []string{"properties", "conf", "go"} {
-			err = errors.Join(err, c.writeTemplate(p, "client."+kind, "clients", user.Name+"."+kind))
+		for _, kind := range clientKinds {
+			err = errors.Join(err, c.writeClientFile(p, kind))
 		}
 	}
 	return until, err
@@ -148,12 +143,33 @@ func readText(name string) ([]byte, error) {
 	return content, nil
 }
 
-func (c *Cluster) writeTemplate(p templateData, name string, path ...string) error {
+// templateData returns the input that all templates share. authority is the CA certificate, in PEM.
+func (c *Cluster) templateData(authority string) templateData {
+	return templateData{
+		Cluster: c, Authority: authority, AuthorityFile: c.AuthorityFile(), Mechanism: Mechanism, Administrator: Administrator, NodeName: nodeCommonName,
+	}
+}
+
+func render(p templateData, name string) ([]byte, error) {
 	var text bytes.Buffer
-	if err := templates.ExecuteTemplate(&text, name+".tmpl", p); err != nil {
+	err := templates.ExecuteTemplate(&text, name+".tmpl", p)
+	return text.Bytes(), err
+}
+
+func (c *Cluster) writeState() error {
+	state, err := c.encode()
+	if err != nil {
 		return err
 	}
-	return c.write(text.Bytes(), path...)
+	return c.write(state, "secure.json")
+}
+
+func (c *Cluster) writeNodeFile(p templateData) error {
+	content, err := render(p, "server.properties")
+	if err != nil {
+		return err
+	}
+	return c.write(content, p.Node.dir(), "server.properties")
 }
 
 // write replaces a file atomically, so that a node never reads a partial file. Only the owner can
@@ -168,7 +184,7 @@ func (c *Cluster) write(content []byte, path ...string) error {
 		return err
 	}
 	_, err = next.Write(content)
-	if err = errors.Join(err, next.Close()); err == nil {
+	if err = errors.Join(err, next.Sync(), next.Close()); err == nil {
 		err = os.Rename(next.Name(), name)
 	}
 	if err != nil {
