@@ -12,8 +12,10 @@ import (
 const groupsMax = 500
 
 // groupsOf returns the groups in a token's claim, which is a list of names or a string of names
-// separated by commas. Providers omit the claim for a user without groups. A token whose groups can't
-// all be read is an error, because a deny rule may apply to one of the others.
+// separated by commas. Such a string also counts as one name, because some providers send a user's
+// only group without a list, and LDAP names contain commas. Providers omit the claim for a user
+// without groups. A token whose groups can't all be read is an error, because a deny rule may apply
+// to one of the others.
 func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 	if path == "" {
 		return strset.Set{}, nil
@@ -22,12 +24,17 @@ func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 		return strset.Set{}, fmt.Errorf("the identity provider left the claim %s out of the token, as it does if a user has too many groups", path)
 	}
 	var names []string
+	var unsplit string
 	switch value := lookUp(claims, path).(type) {
 	case nil:
 	case string:
 		for name := range strings.SplitSeq(value, ",") {
 			names = append(names, strings.TrimSpace(name))
 		}
+		if joinsLDAPNames(names) {
+			return strset.Set{}, fmt.Errorf("the token's claim %s joins several LDAP names with commas: have the identity provider send a list", path)
+		}
+		unsplit = strings.TrimSpace(value)
 	case []any:
 		for _, element := range value {
 			name, ok := element.(string)
@@ -43,7 +50,23 @@ func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 	if len(names) > groupsMax {
 		return strset.Set{}, fmt.Errorf("the token's claim %s has %d groups, and at most %d are allowed", path, len(names), groupsMax)
 	}
+	if unsplit != "" {
+		names = append(names, unsplit)
+	}
 	return strset.Of(names...), nil
+}
+
+// joinsLDAPNames reports whether the parts of a string belong to more than one distinguished name, as
+// in CN=a,OU=x,CN=b,OU=x. The first attribute type then returns after another one.
+func joinsLDAPNames(parts []string) bool {
+	var types []string
+	for _, part := range parts {
+		if attribute, _, found := strings.Cut(part, "="); found {
+			types = append(types, strings.ToLower(attribute))
+		}
+	}
+	types = slices.Compact(types)
+	return len(types) > 1 && slices.Contains(types[1:], types[0])
 }
 
 // isStoredElsewhere reports whether a token has only a reference in place of a claim (OpenID Connect
