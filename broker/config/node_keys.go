@@ -27,7 +27,7 @@ var nodeKeys = table(func(n *Node) []Key {
 
 		// Listeners and connections.
 		{Name: "listeners", Type: List, Default: "PLAINTEXT://:9092", Importance: High, Agreement: Own,
-			Doc: "Addresses to listen on, as NAME://host:port. An empty host is all interfaces."},
+			Doc: "Addresses to listen on, as NAME://host:port. An empty host is all interfaces. If the configuration names no advertised address and no cluster either, odradek serve listens on 127.0.0.1:9092."},
 		{Name: "advertised.listeners", Type: List, Null: true, Importance: High, Agreement: Own,
 			Doc: "Addresses that are advertised to clients and other nodes; listeners when unset."},
 		{Name: "listener.security.protocol.map", Type: String, Default: "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT", Importance: Low, Agreement: Own,

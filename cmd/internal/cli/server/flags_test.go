@@ -30,10 +30,11 @@ func TestFlagDefaultsDoNotOverrideFiles(t *testing.T) {
 		"flags over the file":    {"broker.id=3\nlisteners=PLAINTEXT://h:1\nlog.dir=/f\n" + voters, []string{"--node-id=2", "--listen=g:2", "--data=/d"}, 2, "g:2", "/d", ""},
 		"--set over flags":       {"log.dirs=/f\n" + voters, []string{"--node-id=2", "--listen=g:2", "--data=/d", "--set=broker.id=1", "--set=log.dir=/s", "--set=listeners=PLAINTEXT://s:3"}, 1, "s:3", "/s", ""},
 		"voters by flag":         {"broker.id=7\nlog.dir=/f\n", []string{"--controllers=1@a:1,2@b:1"}, 7, ":9092", "/f", ""},
-		"alone, without an id":   {"log.dir=/f\n", nil, 1, ":9092", "/f", ""},
+		"alone, without an id":   {"log.dir=/f\n", nil, 1, "127.0.0.1:9092", "/f", ""},
+		"advertised address":     {"log.dir=/f\nadvertised.listeners=PLAINTEXT://h:9092\n", nil, 1, ":9092", "/f", ""},
 		"one of several, no id":  {"log.dir=/f\n" + voters, nil, 0, "", "", "node.id"},
 		"two names, two numbers": {"log.dir=/f\nnode.id=1\nbroker.id=2\n", nil, 0, "", "", "broker.id"},
-		"two names, one number":  {"log.dir=/f\nnode.id=2\nbroker.id=2 \n", nil, 2, ":9092", "/f", ""},
+		"two names, one number":  {"log.dir=/f\nnode.id=2\nbroker.id=2 \n", nil, 2, "127.0.0.1:9092", "/f", ""},
 	} {
 		file := filepath.Join(t.TempDir(), "server.properties")
 		if err := os.WriteFile(file, []byte(test.file), 0o644); err != nil {

@@ -38,6 +38,9 @@ import (
 // shutdownTimeout is how long a node tries to transfer leadership before it stops anyway.
 const shutdownTimeout = 10 * time.Second
 
+// loopbackAddress is where a node listens unless it is configured for other machines.
+const loopbackAddress = "127.0.0.1:9092"
+
 // serveOptions holds the flags of `odradek serve`. Most are shorthands for configuration keys that
 // --set and --config also accept.
 type serveOptions struct {
@@ -105,7 +108,7 @@ func Command(program Program) *cobra.Command {
 func (o *serveOptions) addFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringVar(&o.data, "data", "", "data directory (log.dirs); created if missing")
-	flags.StringVar(&o.listen, "listen", "127.0.0.1:9092", "address for clients and other brokers, HOST:PORT (listeners); with --config, the default is the file's value, or else Kafka's default of :9092")
+	flags.StringVar(&o.listen, "listen", loopbackAddress, "address for clients and other brokers, HOST:PORT (listeners); with --config, the default is the file's value, or :9092 if the file names an advertised address or a cluster")
 	flags.Int32Var(&o.nodeID, "node-id", 1, "this node's ID in the cluster (node.id); with --config, the default is the file's value")
 	flags.StringVar(&o.controllers, "controllers", "", "voters of the metadata quorum, ID@HOST:PORT,… (controller.quorum.voters); empty: this node alone")
 	flags.StringVar(&o.metrics, "metrics", "", "serve metrics to Prometheus, and health checks, at this address, HOST:PORT (metrics.listen); without a host, only this machine reaches it")
@@ -209,6 +212,9 @@ func (o *serveOptions) load(command *cobra.Command) (*config.Static, []string, e
 		}
 		properties = append(properties, defaults...)
 	}
+	if valueOf(properties, "listeners") == "" && !namesAddressOrCluster(properties) {
+		properties = override(properties, []config.Property{{Key: "listeners", Value: "PLAINTEXT://" + loopbackAddress, Origin: "the default of --listen"}})
+	}
 	if len(o.configFiles) == 0 {
 		properties = append(properties, singleNodeDefaults(properties)...)
 	}
@@ -226,6 +232,13 @@ func (o *serveOptions) load(command *cobra.Command) (*config.Static, []string, e
 		alone, err = kafkaenv.CheckZooKeeperFile(properties, static.Node())
 	}
 	return static, slices.Concat(environment.Warnings, alone, providerWarnings, warnings), err
+}
+
+// namesAddressOrCluster reports whether a node without listeners expects connections from other
+// machines. It then gets Kafka's default, all interfaces.
+func namesAddressOrCluster(properties []config.Property) bool {
+	keys := []string{"advertised.listeners", "controller.quorum.voters", "controller.quorum.bootstrap.servers", "zookeeper.connect"}
+	return slices.ContainsFunc(keys, func(key string) bool { return valueOf(properties, key) != "" })
 }
 
 // singleNodeDefaults returns the settings that a node without a configuration file gets if it forms a
@@ -266,8 +279,8 @@ func override(earlier, next []config.Property) []config.Property {
 //
 // A flag's default applies only if there is no configuration file, so that a key omitted from a
 // file has Kafka's default. Otherwise, the default of --node-id would give the same ID to every
-// node whose file uses broker.id, and the default of --listen would lock out clients on other
-// machines.
+// node whose file uses broker.id, and the default of --listen would lock out the other nodes of
+// a cluster.
 func (o serveOptions) applyFlags(changed func(flag string) bool, file, settings []config.Property) ([]config.Property, error) {
 	useDefaults := o.configFiles == nil && !o.imageDefaults
 	// set applies one flag. names lists the configuration key to set, followed by its synonyms.
