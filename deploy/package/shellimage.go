@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/broker/config"
 	"odradek/internal/node/kafkaenv"
 )
 
@@ -51,14 +50,14 @@ func (r *release) shellImage(t *target, base layer) error {
 	if err != nil {
 		return err
 	}
-	container := r.containerConfig()
-	container.Entrypoint, container.Cmd = nil, slices.Concat(container.Entrypoint, container.Cmd)
-	defaults := file{name: kafkaenv.DevelopmentFile[1:], content: []byte(strings.Join(kafkaenv.RebalanceDelayKeys, "=0\n") + "=0\n" + config.NoFlush + "\n"), mode: 0o644}
-	added, err := r.newLayer(slices.Concat(shell, tools, []file{defaults}, startScripts(strings.Join(container.Cmd, " "))))
+	config := r.containerConfig()
+	config.Entrypoint, config.Cmd = nil, slices.Concat(config.Entrypoint, config.Cmd)
+	defaults := file{name: kafkaenv.DevelopmentFile[1:], content: []byte(kafkaenv.DevelopmentSettings()), mode: 0o644}
+	added, err := r.newLayer(slices.Concat(shell, tools, []file{defaults}, startScripts(strings.Join(config.Cmd, " "))))
 	if err != nil {
 		return err
 	}
-	return r.writeImage(t, "-shell", container, base, added)
+	return r.writeImage(t, "-shell", config, base, added)
 }
 
 // shellFiles builds the shell, and returns it with its links, licences and bill of materials.

@@ -19,7 +19,11 @@ const DevelopmentFile = "/usr/share/odradek/development.properties"
 // RebalanceDelayKeys are the keys by which a new group waits for more members.
 var RebalanceDelayKeys = []string{"group.initial.rebalance.delay.ms", "group.streams.initial.rebalance.delay.ms"}
 
-const emptyElectionKey = "empty.leader.election.enable"
+// DevelopmentSettings returns the content of DevelopmentFile. Besides the delays, it disables syncs, and
+// lets partitions continue after a container without a volume was recreated.
+func DevelopmentSettings() string {
+	return strings.Join(RebalanceDelayKeys, "=0\n") + "=0\nempty.leader.election.enable=true\n" + config.NoFlush + "\n"
+}
 
 // Volume is a location where Compose files for other Kafka images mount the data volume.
 type Volume struct{ MountPoint, DataDir string }
@@ -53,8 +57,8 @@ func (i Image) ConfigFiles() []string {
 }
 
 // Defaults returns the settings that the image adds to a node's properties. They set the data
-// directory, and let partitions continue after a container without a volume was recreated. For a
-// single node without configured listeners, they also set an address that clients can reach.
+// directory. For a single node without configured listeners, they also set an address that clients
+// can reach.
 //
 // Defaults fails if DataDir contains data but the properties name only other directories. Earlier
 // images ignored KAFKA_LOG_DIRS and wrote to DataDir, so the node would appear to have lost
@@ -79,9 +83,6 @@ func (i Image) Defaults(properties []config.Property) (defaults []config.Propert
 		if _, hasZooKeeper := find(properties, "zookeeper.connect"); !hasZooKeeper {
 			defaults = append(defaults, config.Property{Key: "advertised.listeners", Value: "PLAINTEXT://localhost:9092", Origin: origin})
 		}
-	}
-	if _, ok := find(properties, emptyElectionKey); !ok {
-		defaults = append(defaults, config.Property{Key: emptyElectionKey, Value: "true", Origin: origin})
 	}
 	return defaults, nil
 }

@@ -254,8 +254,7 @@ func TestImageDefaults(t *testing.T) {
 		identity  = DataDir + "/meta.properties"
 		bitnami   = "overlay / overlay rw 0 0\n/dev/vda1 /var/lib/odradek ext4 rw 0 0\n/dev/vda1 /bitnami ext4 rw 0 0\n"
 		kafkaLogs = "/dev/vda1 /tmp/kafka-logs ext4 rw 0 0\n"
-		election  = " empty.leader.election.enable=true"
-		localhost = " listeners=PLAINTEXT://:9092 advertised.listeners=PLAINTEXT://localhost:9092" + election
+		localhost = " listeners=PLAINTEXT://:9092 advertised.listeners=PLAINTEXT://localhost:9092"
 	)
 	for name, c := range map[string]struct {
 		files      map[string]string
@@ -271,9 +270,8 @@ func TestImageDefaults(t *testing.T) {
 		"volume of release 0.4.0":  {files: map[string]string{mounts: kafkaLogs + bitnami}, want: "log.dirs=/bitnami/kafka/data" + localhost},
 		"read-only /kafka":         {files: map[string]string{mounts: "/dev/vda1 /kafka ext4 ro 0 0"}, want: "log.dirs=/var/lib/odradek" + localhost},
 		"data of an earlier start": {files: map[string]string{mounts: bitnami, identity: ""}, want: "log.dirs=/var/lib/odradek" + localhost},
-		"listeners are set":        {key: "listeners", value: "A://:1", want: "log.dirs=/var/lib/odradek" + election},
-		"ZooKeeper is named":       {key: "zookeeper.connect", value: "z:1", want: "log.dirs=/var/lib/odradek listeners=PLAINTEXT://:9092" + election},
-		"the election is set":      {key: emptyElectionKey, want: "log.dirs=/var/lib/odradek" + strings.TrimSuffix(localhost, election)},
+		"listeners are set":        {key: "listeners", value: "A://:1", want: "log.dirs=/var/lib/odradek"},
+		"ZooKeeper is named":       {key: "zookeeper.connect", value: "z:1", want: "log.dirs=/var/lib/odradek listeners=PLAINTEXT://:9092"},
 		"log.dirs is set":          {key: "log.dirs", value: "/data", want: localhost[1:]},
 		"log.dirs has the data":    {files: map[string]string{identity: ""}, key: "log.dirs", value: DataDir + "/,/data", want: localhost[1:]},
 		"log.dirs lacks the data":  {files: map[string]string{identity: ""}, key: "log.dirs", value: "/data", want: "X: log.dirs does not include /var/lib/odradek, which has this node's data: add it, or remove the setting"},
@@ -360,5 +358,12 @@ func TestZooKeeperAuthorizerEnablesACLs(t *testing.T) {
 	static, _, _ := load(t, "", "KAFKA_LOG_DIRS=/data\nKAFKA_CFG_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer")
 	if got := static.Node().Access.Authorizer; !strings.HasSuffix(got, ".StandardAuthorizer") {
 		t.Errorf("got the authorizer %q, want StandardAuthorizer", got)
+	}
+}
+
+func TestDevelopmentImageContinuesWithEmptyDisks(t *testing.T) {
+	properties, err := config.ParseProperties(DevelopmentSettings())
+	if got := valueOf(properties, "empty.leader.election.enable"); err != nil || got != "true" {
+		t.Errorf("got empty.leader.election.enable=%q and error %v, want true", got, err)
 	}
 }

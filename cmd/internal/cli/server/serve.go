@@ -118,7 +118,7 @@ func (o *serveOptions) addFlags(command *cobra.Command) {
 	flags.StringArrayVar(&o.users, "add-scram", nil, "create this user in a new cluster, as SCRAM-SHA-256=[name=NAME,password=PASSWORD] (initial.scram.users); may be repeated")
 	flags.StringArrayVar(&o.settings, "set", nil, "set a configuration key, KEY=VALUE; may be repeated; overrides --config and other flags")
 	flags.BoolVar(&o.fromEnv, "from-env", false, "apply KAFKA_*, KAFKA_CFG_* and CLUSTER_ID variables as Apache's and Bitnami's container images do; they override --config, and flags override them")
-	flags.BoolVar(&o.imageDefaults, "image-defaults", false, "use the container image's defaults: read a mounted server.properties, keep data in the mounted volume, listen on :9092, advertise localhost, and set empty.leader.election.enable")
+	flags.BoolVar(&o.imageDefaults, "image-defaults", false, "use the container image's defaults: read a mounted server.properties, keep data in the mounted volume, listen on :9092, and advertise localhost")
 	flags.BoolVar(&o.verbose, "verbose", false, "log at debug level")
 	flags.StringVar(&o.logFormat, "log-format", "text", "log format: text, or json with one object per line")
 	flags.StringVar(&o.cpuProfile, "cpu-profile", "", "write a CPU profile to this file, complete when the broker stops (for go tool pprof)")

@@ -141,7 +141,6 @@ spec:
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          # Without --image-defaults, a partition whose replicas all return empty waits for their volumes.
           args:
             - serve
             {{- if .Values.security.secret }}
