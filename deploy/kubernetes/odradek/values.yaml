@@ -42,6 +42,8 @@ resources:
 # Access from outside the Kubernetes cluster. Each node gets its own external address.
 external:
   enabled: false
+  # Without security.secret, everyone who reaches these addresses has full control, so the chart requires this to be true.
+  allowUnauthenticated: false
   # LoadBalancer: one for each node, which clients reach as NAME-N.DOMAIN (external-dns makes these names from the services' annotations).
   # NodePort: the address of the machine that a node runs on, with the same port on all; each node then needs a machine of its own.
   type: LoadBalancer
@@ -50,8 +52,8 @@ external:
   nodePort: 30094
   annotations: {}
 
-# Port for metrics, probes, the console and the schema registry. metrics.listen in config takes precedence: with https://:9404 there, the
-# port is encrypted, and probes and scrape annotations use HTTPS.
+# Port for metrics, probes, the console and the schema registry. In a secured cluster that enables one of the last two, it is
+# encrypted, and probes and scrape annotations use HTTPS. metrics.listen in config takes precedence: :9404 or https://:9404.
 metricsPort: 9404
 
 maintenance:

@@ -24,9 +24,15 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- range $i := until (int .Values.controllers) }}{{ if $i }},{{ end }}{{ include "odradek.name" $ }}-{{ $i }}.{{ include "odradek.domain" $ }}:9093{{ end }}
 {{- end }}
 
+{{- /* Not empty if the HTTP port serves the console or the schema registry, which carry passwords and data. */}}
+{{- define "odradek.servesData" -}}
+{{- range list "console.enable" "schema.registry.enable" }}{{ if eq (get $.Values.config . | toString | trim | lower) "true" }}true{{ end }}{{ end }}
+{{- end }}
+
 {{- /* The address of the HTTP port, in the format of metrics.listen. Probes come from outside the pod, so it listens on all interfaces. */}}
 {{- define "odradek.httpAddress" -}}
-{{- $address := get .Values.config "metrics.listen" | toString | trim | default (printf ":%d" (int .Values.metricsPort)) }}
+{{- $encrypted := and (or .Values.security.secret .Values.security.certificate) (include "odradek.servesData" .) }}
+{{- $address := get .Values.config "metrics.listen" | toString | trim | default (printf "%s:%d" (empty $encrypted | ternary "" "https://") (int .Values.metricsPort)) }}
 {{- $pattern := `^(https://)?(0\.0\.0\.0|\[::\])?:(\d+)$` }}
 {{- if not (regexMatch $pattern $address) }}
 {{- fail (printf "config.metrics.listen must be :PORT or https://:PORT, because probes need the port on all interfaces; got %s" $address) }}

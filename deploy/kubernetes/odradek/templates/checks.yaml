@@ -11,6 +11,10 @@
 {{- if and (eq (get .Values.config "listener.name.http.ssl.client.auth" | toString | lower) "required") (eq (include "odradek.httpScheme" .) "https") }}
   {{- fail "config.listener.name.http.ssl.client.auth: probes have no certificate; use requested" }}
 {{- end }}
+{{- $certified := and .Values.security.certificate (eq (get .Values.config "listener.name.external.ssl.client.auth" | default (get .Values.config "ssl.client.auth") | toString | lower) "required") }}
+{{- if and .Values.external.enabled (not (or .Values.security.secret $certified (eq (toString .Values.external.allowUnauthenticated) "true"))) }}
+  {{- fail "external.enabled would publish a listener without a login: set security.secret, or accept that with external.allowUnauthenticated=true" }}
+{{- end }}
 {{- if and (.Values.rack).podLabel (get .Values.config "broker.rack") }}
   {{- fail "set either rack.podLabel or config.broker.rack" }}
 {{- end }}
