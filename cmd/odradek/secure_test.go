@@ -251,3 +251,25 @@ func TestSecurityTutorialWorks(t *testing.T) {
 		t.Errorf("%v, want %q in:\n%s", err, output, said)
 	}
 }
+
+func TestRotateReplacesThePasswordOfEveryMechanism(t *testing.T) {
+	t.Parallel()
+	_, clients := startSecureCluster(t)
+	dir, admin := filepath.Dir(clients), filepath.Join(clients, "admin.properties")
+	content, err := os.ReadFile(admin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := []string{writeTemp(t, string(content)), writeTemp(t, strings.Replace(string(content), "SCRAM-SHA-512", "SCRAM-SHA-256", 1))}
+	mustRun(t, "", "user", "add", "--from-config", old[1], "--command-config", admin)
+	if r := odradek(t, "", "user", "rotate", "ann", "--dir", dir, "--command-config", admin); r.code == 0 || !strings.Contains(r.stderr, "has no files") {
+		t.Errorf("a user without files: got %+v, want an error", r)
+	}
+	mustRun(t, "", "user", "rotate", "admin", "--dir", dir, "--command-config", admin)
+	mustRun(t, "", "topic", "list", "--command-config", admin)
+	for _, file := range old {
+		if r := odradek(t, "", "topic", "list", "--command-config", file); r.code == 0 {
+			t.Errorf("the old password still works: %+v", r)
+		}
+	}
+}

@@ -31,6 +31,8 @@ const scramDefault = "SCRAM-SHA-512"
 // userOptions are the flags of `odradek user`.
 type userOptions struct {
 	add, remove, list bool
+	rotate            bool
+	dir               string // of odradek secure
 	name              string
 	mechanisms        []string
 	iterations        int32
@@ -42,7 +44,7 @@ type userOptions struct {
 }
 
 // userActionFlags maps each flag to the actions that accept it.
-var userActionFlags = map[string]string{"mechanism": "add delete", "iterations": "add", "dry-run": "add delete", "output": "list"}
+var userActionFlags = map[string]string{"mechanism": "add delete", "iterations": "add rotate", "dir": "rotate", "dry-run": "add delete rotate", "output": "list"}
 
 func userCommand() *cobra.Command {
 	var o userOptions
@@ -50,9 +52,11 @@ func userCommand() *cobra.Command {
 		Use:   "user",
 		Short: "Add, delete and list users who authenticate with SCRAM, and change their passwords",
 		Long: "Adds, deletes and lists users who authenticate with SCRAM, and changes their passwords.\n" +
-			"The password is read from a prompt, or from the first line of standard input or of a file.",
+			"The password is read from a prompt, or from the first line of standard input or of a file.\n" +
+			"A deleted user's connections are closed immediately, and those that use an old password after 10 minutes.",
 		Example: "  odradek user add ann\n" +
 			"  odradek user add ann --password-file ann.password\n" +
+			"  odradek user rotate ann --dir secrets\n" +
 			"  odradek user list\n" +
 			"  odradek user delete ann",
 		Args: cmdutil.NoArgs,
@@ -61,6 +65,8 @@ func userCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.BoolVar(&o.add, "add", false, "add a user, or change the password of one")
 	flags.BoolVar(&o.remove, "delete", false, "delete a user")
+	flags.BoolVar(&o.rotate, "rotate", false, "give a user a new random password, and write it to the user's files in --dir")
+	flags.StringVar(&o.dir, "dir", "", "with --rotate: the directory of odradek secure")
 	flags.BoolVar(&o.list, "list", false, "list users with their mechanisms")
 	flags.StringVar(&o.name, "user", "", "the user's name")
 	flags.StringSliceVar(&o.mechanisms, "mechanism", nil, "SCRAM-SHA-256 or SCRAM-SHA-512 (default: the user's current mechanisms, or for a new user "+scramDefault+")")
@@ -71,8 +77,8 @@ func userCommand() *cobra.Command {
 	o.dryRun.AddFlag(flags)
 	cmdutil.OutputFlag(flags, &o.output)
 	flags.Lookup("output").Usage = "output format of --list: text or json"
-	command.MarkFlagsMutuallyExclusive("add", "delete", "list")
-	command.MarkFlagsOneRequired("add", "delete", "list")
+	command.MarkFlagsMutuallyExclusive("add", "delete", "list", "rotate")
+	command.MarkFlagsOneRequired("add", "delete", "list", "rotate")
 	command.MarkFlagsMutuallyExclusive("password-file", "from-config", "add-config")
 	command.MarkFlagsMutuallyExclusive("from-config", "user")
 	command.MarkFlagsMutuallyExclusive("from-config", "mechanism")
@@ -87,6 +93,9 @@ func userCommand() *cobra.Command {
 			return err
 		}
 		defer client.Close()
+		if o.rotate {
+			return o.rotatePassword(command, client)
+		}
 		return o.run(command, client)
 	}
 	return command
@@ -174,8 +183,10 @@ func hasCredential(ctx context.Context, broker kmsg.Requestor, name string, mech
 
 func (o *userOptions) check() error {
 	switch {
-	case o.name == "" && o.remove, o.name == "" && o.add && o.fromConfig == "":
+	case o.name == "" && (o.remove || o.rotate), o.name == "" && o.add && o.fromConfig == "":
 		return errors.New("--user NAME is required")
+	case o.rotate && o.dir == "":
+		return errors.New("--rotate needs --dir, the directory of odradek secure; without one, change the password with odradek user add")
 	case !o.add && o.passwordFile+o.fromConfig+o.credentials != "":
 		return errors.New("--password-file, --from-config and --add-config need --add")
 	case o.iterations < 4096 || o.iterations > 16384:
@@ -200,7 +211,7 @@ func (o *userOptions) newCredentials(command *cobra.Command, admin *kadm.Client)
 		return users, nil
 	}
 	if o.fromConfig != "" {
-		return o.credentialsFromConfig(command)
+		return o.credentialsFromConfig(command, admin)
 	}
 	mechanisms := o.mechanisms
 	if len(mechanisms) == 0 {
@@ -216,15 +227,19 @@ func (o *userOptions) newCredentials(command *cobra.Command, admin *kadm.Client)
 	if err != nil {
 		return nil, err
 	}
-	var users []config.User
-	for _, mechanism := range mechanisms {
-		users = append(users, config.User{Mechanism: mechanism, Name: o.name, Password: password, Iterations: o.iterations})
-	}
-	return users, nil
+	return o.credentialsFor(o.name, password, mechanisms), nil
 }
 
-// credentialsFromConfig returns the SCRAM credential of the client configuration in --from-config.
-func (o *userOptions) credentialsFromConfig(command *cobra.Command) ([]config.User, error) {
+func (o *userOptions) credentialsFor(name, password string, mechanisms []string) (users []config.User) {
+	for _, mechanism := range mechanisms {
+		users = append(users, config.User{Mechanism: mechanism, Name: name, Password: password, Iterations: o.iterations})
+	}
+	return users
+}
+
+// credentialsFromConfig returns the SCRAM credentials for the client configuration in --from-config.
+// They include the user's other mechanisms, with which the old password would otherwise stay valid.
+func (o *userOptions) credentialsFromConfig(command *cobra.Command, admin *kadm.Client) ([]config.User, error) {
 	client, err := remote.Open(o.fromConfig, nil, command.ErrOrStderr())
 	if err != nil {
 		return nil, err
@@ -233,7 +248,11 @@ func (o *userOptions) credentialsFromConfig(command *cobra.Command) ([]config.Us
 	if login == nil || scramMechanisms[login.Mechanism] == 0 {
 		return nil, fmt.Errorf("--from-config %s: the file has no SCRAM user", o.fromConfig)
 	}
-	return []config.User{{Mechanism: login.Mechanism, Name: login.User, Password: login.Password, Iterations: o.iterations}}, nil
+	mechanisms, err := mechanismsOf(command.Context(), admin, login.User)
+	if !slices.Contains(mechanisms, login.Mechanism) {
+		mechanisms = append(mechanisms, login.Mechanism)
+	}
+	return o.credentialsFor(login.User, login.Password, mechanisms), err
 }
 
 // addUsers sets credentials one at a time, because a request may name each user only once.
@@ -258,7 +277,7 @@ func (o *userOptions) delete(ctx context.Context, admin *kadm.Client, out io.Wri
 		mechanisms = has
 	}
 	if len(has) == 0 {
-		return fmt.Errorf("there is no user %s (see odradek user --list)", o.name)
+		return errNoUser(o.name)
 	}
 	if o.dryRun.Enabled {
 		return o.dryRun.Print(out, "delete the credentials of "+o.name+" for "+strings.Join(mechanisms, " and "))
@@ -271,6 +290,10 @@ func (o *userOptions) delete(ctx context.Context, admin *kadm.Client, out io.Wri
 		fmt.Fprintf(out, "%s can no longer authenticate with %s.\n", o.name, mechanism)
 	}
 	return nil
+}
+
+func errNoUser(name string) error {
+	return fmt.Errorf("there is no user %s (see odradek user --list)", name)
 }
 
 // alterError returns the request's error or the first user's error, with the broker's message.
