@@ -42,7 +42,8 @@ until all of these are replaced.`,
 		if err != nil {
 			return err
 		}
-		file, err := os.OpenFile(*name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+		// The text has the values from .env and the shell, which may be secrets.
+		file, err := os.OpenFile(*name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%s exists: delete it, or name another file with --services", *name)
 		} else if err != nil {
