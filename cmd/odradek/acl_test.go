@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"odradek/broker/brokertest"
 )
 
 func TestACLCommands(t *testing.T) {
@@ -76,4 +78,20 @@ func TestACLCommandFailsWithoutAuthorizer(t *testing.T) {
 	if r := odradek(t, "", "acl", "--list", "--bootstrap-server", s.address); r.code != 2 || !strings.Contains(r.stderr, "No Authorizer is configured") {
 		t.Errorf("got %+v, want exit code 2 and %q", r, "No Authorizer is configured")
 	}
+}
+
+func TestDenyWithoutEffectIsRejected(t *testing.T) {
+	t.Parallel()
+	const add = "acl add --topic t --allow-principal User:ann --deny-principal "
+	authorizer := brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+	runSteps(t, brokertest.Start(t, authorizer, superUser), []step{
+		{line: add + "Group:temps", fails: true, want: "does not set sasl.oauthbearer.groups.claim.name"},
+		{line: add + "user:eve", fails: true, want: "must be User or Group"},
+		{line: add + "User:ANONYMOUS", fails: true, want: "super.users"},
+		{line: "acl list", want: "!ann"},
+	})
+	runSteps(t, brokertest.Start(t, authorizer, superUser, brokertest.Set("sasl.oauthbearer.groups.claim.name", "groups")), []step{
+		{line: add + "Group:*", fails: true, want: "no wildcard"},
+		{line: add + "Group:temps", want: "deny Group:temps"},
+	})
 }

@@ -114,6 +114,11 @@ func (o *aclOptions) run(command *cobra.Command, client *kgo.Client, wanted []ac
 	if !o.hasSubjects() {
 		filters = o.filters(wanted, command.Flags().Changed("resource-pattern-type"))
 	}
+	if o.add {
+		if err := checkDenials(ctx, client, o.deny.principals); err != nil {
+			return err
+		}
+	}
 	if o.remove {
 		matching, err := describeACLs(ctx, client, filters) // The removal reports its own failure.
 		warnOfQueues(command, client, acls.TopicGrantees(matching)...)
