@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/acl"
+	"odradek/broker/sasl"
+	"odradek/internal/admin/acls"
 	"odradek/internal/admin/groups"
 )
 
@@ -88,6 +90,7 @@ func setPassword(c *call) (*change, error) {
 		return nil, err
 	}
 	planned := &change{Title: "Change the password of " + params.User, Confirm: "Change", Effects: []effect{{"Password", "the current password", "the password that you entered"}}}
+	planned.Warnings = []string{fmt.Sprintf("Connections with the current password are closed after %.0f minutes.", sasl.PasswordGrace.Minutes())}
 	if len(existing) == 0 {
 		existing = []kadm.ScramMechanism{mechanisms[0].number}
 		planned.Title, planned.Confirm = "Add user "+params.User, "Add"
@@ -124,7 +127,7 @@ func deleteUser(c *call) (*change, error) {
 	}
 	return &change{
 		Title: "Delete user " + params.User, Confirm: "Delete", Effects: []effect{{What: "User " + params.User, Before: "can log in"}},
-		Warnings: append(groups.OwnerWarnings(c.Context(), c.client, "User:"+params.User), "The user's ACLs are not deleted, and open connections are not closed."),
+		Warnings: append(groups.OwnerWarnings(c.Context(), c.client, "User:"+params.User), "The user's connections are closed, and their delegation tokens are deleted. Their ACLs remain."),
 		apply: func(c *call) error {
 			for _, m := range existing {
 				if err := alteredUsers(c.admin.AlterUserSCRAMs(c.Context(), []kadm.DeleteSCRAM{{User: params.User, Mechanism: m}}, nil)); err != nil {
@@ -267,6 +270,11 @@ func addRule(c *call) (*change, error) {
 	}
 	if c.locksOut(rules, append(rules, params.Rule)) {
 		return nil, errLocksOut
+	}
+	if !params.Rule.Allow {
+		if err := acls.CheckDenials(c.Context(), c.client, []string{params.Rule.Principal}); err != nil {
+			return nil, httpError(http.StatusConflict, "The ACL is rejected, because "+err.Error()+".")
+		}
 	}
 	return &change{Title: "Add an ACL", Confirm: "Add", Effects: []effect{{What: "ACL", After: params.Rule.String()}}, apply: func(c *call) error {
 		req := kmsg.NewPtrCreateACLsRequest()

@@ -111,12 +111,14 @@ func TestAdministratorsCannotLockThemselvesOut(t *testing.T) {
 	admin.confirm(params{"kind": "delete rule", "rule": manage})
 }
 
-func TestNewRulesAreTrimmed(t *testing.T) {
+func TestNewRulesMustHaveAnEffect(t *testing.T) {
 	admin := serve(t, Options{Cluster: fakeCluster{cluster: startSecured(t)}})().logIn("admin")
 	deny := rule{Principal: "User: bob ", Operation: "read", Resource: "topic", Name: "secret "}
 	if got := admin.confirm(params{"kind": "add rule", "rule": deny}).Effects[0].After; got != "User:bob may not read topic secret" {
 		t.Errorf("the rule is %q", got)
 	}
+	deny.Principal = "User:admin"
+	admin.expectRejected(409, "super.users", params{"kind": "add rule", "rule": deny})
 	deny.Principal = "User:"
 	admin.expectRejected(400, "Enter the principal's name", params{"kind": "add rule", "rule": deny})
 }

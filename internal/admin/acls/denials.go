@@ -1,4 +1,4 @@
-package admin
+package acls
 
 import (
 	"context"
@@ -15,15 +15,15 @@ import (
 	"odradek/internal/admin/doctor"
 )
 
-// checkDenials rejects the principals that a DENY would not restrict on some broker. If the brokers'
+// CheckDenials rejects the principals that a DENY would not restrict on some broker. If the brokers'
 // settings can't be read, only users are accepted, whose rules need no setting.
-func checkDenials(ctx context.Context, client *kgo.Client, principals []string) error {
+func CheckDenials(ctx context.Context, client *kgo.Client, principals []string) error {
 	if len(principals) == 0 {
 		return nil
 	}
 	brokers, unreadable := authorizerSettings(ctx, client)
 	for _, text := range principals {
-		principal, _ := acl.ParsePrincipal(text) // aclOptions.check has validated it
+		principal, _ := acl.ParsePrincipal(text) // the caller has validated it
 		if unreadable != nil && principal.Type != "User" {
 			return fmt.Errorf("checking that a DENY for %s takes effect needs DescribeConfigs on the cluster: %w", text, unreadable)
 		}
