@@ -47,6 +47,7 @@ type Report struct {
 func Check(t *history.Table, p Promises) Report {
 	found := validate.Check(t, p)
 	found.Merge(model.Check(t, p, model.Limits{}))
+	countLostRecordsOnce(&found)
 	acknowledged := 0
 	for i := range t.Sends {
 		if t.Sends[i].Acknowledged() {
@@ -54,6 +55,20 @@ func Check(t *history.Table, p Promises) Report {
 		}
 	}
 	return Report{Verdict: found.Verdict(), Operations: t.Operations, Acknowledged: acknowledged, Report: found}
+}
+
+// countLostRecordsOnce makes Allowed count the records of a permitted loss, and not the checks that have
+// excused them.
+func countLostRecordsOnce(r *verdict.Report) {
+	delete(r.Allowed, validate.LostAcksOne)
+	delete(r.Allowed, validate.LostAcksAll)
+	for _, lost := range r.Lost {
+		if lost.Acks == history.AcksAll {
+			r.Allow(validate.LostAcksAll)
+		} else {
+			r.Allow(validate.LostAcksOne)
+		}
+	}
 }
 
 // Page writes porcupine's HTML visualization of the first group of operations that is not
@@ -66,7 +81,7 @@ func Page(w io.Writer, t *history.Table, p Promises) (written bool, err error) {
 // Line returns the last line of `odradek check`, such as "verdict=pass operations=1200
 // violations=0".
 func (r Report) Line() string {
-	return fmt.Sprintf("verdict=%s operations=%d violations=%d", r.Verdict, r.Operations, r.Total())
+	return fmt.Sprintf("verdict=%s operations=%d violations=%d", r.Verdict, r.Operations, r.Total()) + verdict.LostField(len(r.Lost))
 }
 
 // String returns the report as text, without the summary that Line returns. It lists each violation

@@ -13,7 +13,9 @@ const (
 	textBytesMax      = 2_000 // per operation or log line
 	faultsMax         = 1_000
 	violationsMax     = 200
-	changesMax        = 200 // per partition
+	lossesMax         = 100
+	lostValuesMax     = 2_000 // of all losses
+	changesMax        = 200   // per partition
 	partitionsMax     = 20
 )
 
@@ -24,7 +26,7 @@ const (
 )
 
 // truncated returns the run with its data reduced to the page's size limits. It keeps the
-// operations that are evidence of a violation first. It then keeps the operations and log lines
+// operations that are evidence of a violation or were lost first. It then keeps the operations and log lines
 // that are closest in time to a violation, or to a fault if there are no violations.
 func (r Run) truncated() Run {
 	r.Faults = keepFirst(&r, r.Faults, faultsMax, "faults")
@@ -34,6 +36,7 @@ func (r Run) truncated() Run {
 		p := &r.Partitions[i]
 		p.Changes = keepFirst(&r, p.Changes, changesMax, "changes of partition "+p.Name)
 	}
+	r.truncateLosses()
 	r.truncateApp()
 	r.truncateOperations(r.focusTimes())
 	r.truncateLines(r.focusTimes())
@@ -47,6 +50,14 @@ func keepFirst[T any](r *Run, all []T, limit int, name string) []T {
 	}
 	r.noteOmitted(limit, len(all), name, "the first")
 	return all[:limit]
+}
+
+func (r *Run) truncateLosses() {
+	r.Losses = slices.Clone(keepFirst(r, r.Losses, lossesMax, "losses"))
+	for i := range r.Losses {
+		loss := &r.Losses[i]
+		loss.Values = keepFirst(r, loss.Values, lostValuesMax/len(r.Losses), "records of a loss in "+loss.Where)
+	}
 }
 
 func (r *Run) noteOmitted(kept, all int, name, which string) {
@@ -103,7 +114,10 @@ func (r *Run) truncateOperations(moments []Time) {
 		r.Operations[i].Detail = shorten(r.Operations[i].Detail)
 	}
 	rank := func(i int) Time {
-		if evidence[i] {
+		switch {
+		case evidence[i]:
+			return -2
+		case all[i].Outcome == OutcomeLost:
 			return -1
 		}
 		return distanceToNearest(moments, all[i].From)

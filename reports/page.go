@@ -14,13 +14,18 @@ type page struct {
 	Run
 	frame
 	Data template.JS
+	Lost string // such as "lost 40 records"; empty without Losses
 }
 
 // Write writes the run's page. Data that would make the page too large is omitted, with a note.
 // Write fails only if w does.
 func Write(w io.Writer, run Run) error {
+	title, lost := run.Title+": "+run.Verdict, describeLosses(run.Losses)
+	if lost != "" {
+		title += ", " + lost
+	}
 	run = run.truncated()
-	layout, err := newFrame("simulation", run.Title+": "+run.Verdict)
+	layout, err := newFrame("simulation", title)
 	if err != nil {
 		return err
 	}
@@ -30,7 +35,21 @@ func Write(w io.Writer, run Run) error {
 	if err != nil {
 		return fmt.Errorf("encoding the run as JSON: %w", err)
 	}
-	return pageTemplate.Execute(w, page{Run: run, frame: layout, Data: template.JS(data)})
+	return pageTemplate.Execute(w, page{Run: run, frame: layout, Data: template.JS(data), Lost: lost})
+}
+
+func describeLosses(losses []Loss) string {
+	records := 0
+	for _, loss := range losses {
+		records += loss.Records
+	}
+	switch records {
+	case 0:
+		return ""
+	case 1:
+		return "lost 1 record"
+	}
+	return fmt.Sprintf("lost %d records", records)
 }
 
 var pageTemplate = parseTemplate("simulation", template.FuncMap{

@@ -10,6 +10,7 @@ const (
 	OutcomeOK      = "ok"
 	OutcomeFail    = "fail"    // it never took effect
 	OutcomeUnknown = "unknown" // the outcome is indeterminate, or the operation never completed
+	OutcomeLost    = "lost"    // it was acknowledged, and its record is part of a Loss
 )
 
 // An Operation is a client operation. A run has thousands, so its JSON is a compact array of the

@@ -31,6 +31,7 @@ type Run struct {
 	Partitions  []Partition `json:"partitions,omitempty"`
 	Faults      []Fault     `json:"faults,omitempty"`
 	Violations  []Violation `json:"violations,omitempty"`
+	Losses      []Loss      `json:"losses,omitempty"`
 	Smallest    *Smallest   `json:"smallest,omitempty"`
 	Why         *Why        `json:"why,omitempty"`
 	Open        []string    `json:"open,omitempty"`  // checks that were inconclusive, and why
@@ -136,6 +137,17 @@ type Violation struct {
 	// and the number of affected records.
 	Advice  string `json:"advice,omitempty"`
 	Records int    `json:"records,omitempty"`
+}
+
+// A Loss is a series of acknowledged records that a partition has lost without a violation.
+type Loss struct {
+	Where   string   `json:"where"` // the partition
+	From    Time     `json:"from"`  // the first acknowledgement
+	To      Time     `json:"to"`    // the last one
+	Records int      `json:"records"`
+	Words   string   `json:"words"`
+	Cause   string   `json:"cause"`
+	Values  []string `json:"values,omitempty"` // describes the records
 }
 
 // Smallest is the result of shrinking a failing simulation, which removes parts of its plan for as

@@ -29,7 +29,7 @@ type Result struct {
 // hash.
 func (r *Result) Line() string {
 	return fmt.Sprintf("seed=%d verdict=%s wall=%.1fs operations=%d faults=%d violations=%d",
-		r.Seed, r.Verdict, r.Wall.Seconds(), r.Report.Operations, r.struck(), len(r.Violations)+r.Report.Total())
+		r.Seed, r.Verdict, r.Wall.Seconds(), r.Report.Operations, r.struck(), len(r.Violations)+r.Report.Total()) + verdict.LostField(len(r.Report.Lost))
 }
 
 // struck returns the number of faults that found a node.

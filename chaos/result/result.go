@@ -114,11 +114,11 @@ func (r *Result) Line() string {
 	if r.App != nil {
 		line += fmt.Sprintf(" hits=%d", r.App.Hits)
 	}
-	return line
+	return line + verdict.LostField(len(r.Lost()))
 }
 
-// Explain writes the coverage, the findings, the violations with their evidence, the exceptions that
-// were granted, and the reasons for an unknown verdict.
+// Explain writes the coverage, the findings, the violations with their evidence, the permitted losses,
+// the exceptions that were granted, and the reasons for an unknown verdict.
 func (r *Result) Explain(w io.Writer) {
 	counts := map[string]int{}
 	for _, c := range r.Coverage {
@@ -138,5 +138,6 @@ func (r *Result) Explain(w io.Writer) {
 			fmt.Fprintf(w, "%s: and %d more\n", kind, more)
 		}
 	}
+	r.ExplainLosses(w, false)
 	fmt.Fprint(w, linearizability.Report{Report: r.Report})
 }

@@ -31,6 +31,8 @@
 //   - ack-after-final: the record was acknowledged after the final reader had looked up the end
 //     offset, and is not checked.
 //
+// The report's Lost field lists the acknowledged records that were lost with the promises' permission.
+//
 // Below, "cleanup" stands for deleted, retained and compacted, and "loss" for lost-acks-one,
 // lost-acks-all and forgotten.
 //

@@ -49,6 +49,7 @@ func Check(t *history.Table, p history.Promises) verdict.Report {
 	c.checkGroups()
 	c.checkShares()
 	c.checkProgress()
+	c.listPermittedLosses()
 	return c.report
 }
 

@@ -77,6 +77,20 @@ func (v Violation) String() string {
 	return b.String()
 }
 
+// A LostRecord is an acknowledged record that the log no longer has, although no cleanup removed it.
+// Its times are those of the history.
+type LostRecord struct {
+	Process     string
+	ID          int64 // of its send; 0 if the send is not in a history
+	Partition   history.Partition
+	Offset      int64 // -1 if the acknowledgement had none
+	Value       string
+	Acks        history.Acks
+	Sent, Acked int64
+	// Resumed is when the partition next acknowledged a record that it has kept, or math.MaxInt64.
+	Resumed int64
+}
+
 // A Report holds a checker's findings.
 type Report struct {
 	Violations []Violation    // at most PerKindMax per kind, in the order found
@@ -86,6 +100,8 @@ type Report struct {
 	Notes      []string       // other information for the reader
 	// Exceptions divides Allowed by the kind of violation that was excused.
 	Exceptions map[Kind]map[string]int
+	// Lost holds each record whose loss the promises permit, once. Other losses are violations.
+	Lost []LostRecord
 }
 
 // PerKindMax is the number of violations of each kind that a report keeps. The limit is needed
@@ -168,6 +184,16 @@ func (r *Report) Merge(other Report) {
 			r.addExceptions(kind, name, n)
 		}
 	}
+	r.Lost = append(r.Lost, other.Lost...)
 	r.Unknown = append(r.Unknown, other.Unknown...)
 	r.Notes = append(r.Notes, other.Notes...)
+}
+
+// LostField returns the field of a last line that counts permitted losses, with a leading space, or ""
+// if there are none.
+func LostField(records int) string {
+	if records == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" lost=%d", records)
 }

@@ -10,6 +10,7 @@ const operations = list(run.operations).map(([process, id, kind, outcome, from, 
     end: to === never ? run.length : to, search: `${process} ${where} ${what} ${detail}`.toLowerCase()}));
 const processes = [...new Set(operations.map(o => o.process))].sort((a, b) => a.localeCompare(b, "en", {numeric: true}));
 const violations = list(run.violations);
+const losses = list(run.losses);
 // evidence maps an operation to the violations for which it is evidence.
 const evidence = new Map();
 violations.forEach((v, i) => list(v.evidence).forEach(e => {

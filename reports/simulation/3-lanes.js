@@ -54,6 +54,7 @@ function drawStrip(y) {
     const h = s.acked / most * (height - 10);
     if (h > 0) draw("rect", {x: stripX(i * 1e6), y: y + height - h, width: Math.max(stripX(1e6) - stripX(0) - 1, 1), height: h, class: "acked"});
   });
+  for (const l of losses) draw("rect", {x: stripX(l.from), y, width: Math.max(stripX(l.to) - stripX(l.from), 3), height: 5, class: "lost"});
   for (const v of violations) if (v.at !== never) diamond(stripX(v.at), y + 5, 4);
   draw("rect", {x: stripX(view.from), y, width: Math.max(stripX(view.to) - stripX(view.from), 2), height, class: "view"});
   return y + height + 6;
@@ -79,6 +80,21 @@ function drawAxis(y) {
     if (visible(p.from, p.to) && edge(p.to) - edge(p.from) > 50) draw("text", {x: edge(p.from) + 3, y: y + 26, class: "small soft"}, p.name);
   }
   return y + (violations.length ? 44 : 32);
+}
+
+// drawLosses draws a row for each partition that has lost records, with the times of their acknowledgements.
+function drawLosses(y) {
+  if (losses.length === 0) return y;
+  y = heading("Acknowledged records that were lost", y) + 4;
+  for (const where of new Set(losses.map(l => l.where))) {
+    name(where, y + 10);
+    for (const l of losses.filter(l => l.where === where)) {
+      const to = Math.max(l.to, l.from + (view.to - view.from) / 200);
+      block(l.from, to, y, 13, "lost", [`▼ ${l.records} lost`, `${l.records}`], `${l.words}\n${l.cause}`, "on-leader");
+    }
+    y += 18;
+  }
+  return y;
 }
 
 function drawNode(node, number, y) {
@@ -166,7 +182,7 @@ function drawLanes() {
   const top = y;
   const ground = svg.childElementCount;
   y = drawAxis(y);
-  y = drawApp(drawStory(y));
+  y = drawApp(drawStory(drawLosses(y)));
   if (run.app) y = drawObservedCluster(drawClients(y));
   if (list(run.nodes).length) {
     y = heading("Nodes and faults", y) + 4;

@@ -16,12 +16,12 @@ function drawClients(y) {
     const paths = {};
     for (const o of own) {
       if (!visible(o.from, o.end)) continue;
-      const kind = evidence.has(o.index) ? "evidence" : isBad(o) ? "bad" : o.kind === "poll" || o.kind === "fetch" ? "poll" : "send";
+      const kind = evidence.has(o.index) ? "evidence" : o.outcome === "lost" ? "lost" : isBad(o) ? "bad" : o.kind === "poll" || o.kind === "fetch" ? "poll" : "send";
       if (o.kind === "poll" && (o.what === "nothing" || o.to === never)) continue;
       const b = Math.max(edge(o.end), edge(o.from) + 1.5);
       extend(paths, kind, o.span.row, kind === "poll" ? b - 1.5 : edge(o.from), b, y + 3 + o.span.row * 4);
     }
-    for (const kind of ["poll", "send", "bad", "evidence"]) {
+    for (const kind of ["poll", "send", "bad", "lost", "evidence"]) {
       if (paths[kind]) draw("path", {d: paths[kind].d, class: "op " + kind, "stroke-width": 3});
     }
     for (const o of own) {

@@ -49,7 +49,7 @@ function operationRow(o) {
   return make("tr", {class: o.index === chosen ? "chosen" : undefined, onclick: () => choose(o.index), onkeydown: e => { if (e.key === "Enter") choose(o.index); }, tabindex: 0},
     make("td", {}, seconds(o.from)), make("td", {}, o.to === never ? "…" : duration(o.to - o.from)), make("td", {}, o.process),
     make("td", {}, `${o.kind} ${o.id}`), make("td", {}, o.where), make("td", {}, o.offset >= 0 ? String(o.offset) : ""),
-    make("td", {class: isBad(o) ? "is-bad" : undefined}, o.outcome), make("td", {}, what));
+    make("td", {class: o.outcome === "lost" ? "is-lost" : isBad(o) ? "is-bad" : undefined}, o.outcome), make("td", {}, what));
 }
 
 // Logs: one column per process; the simulator's own lines span all columns.

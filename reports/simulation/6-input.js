@@ -1,7 +1,14 @@
 // Mouse, keyboard and buttons.
 const doing = {whole, in: () => zoom(0.5), out: () => zoom(2), left: () => move(-0.5), right: () => move(0.5), next: () => step(1), previous: () => step(-1)};
 document.querySelectorAll("[data-do]").forEach(b => b.addEventListener("click", () => doing[b.dataset.do]()));
-document.querySelectorAll("[data-from]").forEach(b => b.addEventListener("click", () => setWindow(Number(b.dataset.from), Number(b.dataset.to))));
+document.querySelectorAll("[data-from]:not([data-loss])").forEach(b => b.addEventListener("click", () => setWindow(Number(b.dataset.from), Number(b.dataset.to))));
+document.querySelectorAll("[data-loss]").forEach(b => b.addEventListener("click", () => {
+  const around = 2e6; // shows the fault and the change of the leader
+  $("op-outcome").value = "lost";
+  setWindow(Number(b.dataset.from) - around, Number(b.dataset.to) + around);
+  drawOperations();
+  $("timeline").scrollIntoView();
+}));
 document.querySelectorAll(".show").forEach(b => b.addEventListener("click", () => {
   aim(Number(b.dataset.violation));
   $("timeline").scrollIntoView({behavior: matchMedia("(prefers-reduced-motion: reduce)").matches ? "auto" : "smooth"});

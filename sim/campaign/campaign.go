@@ -45,6 +45,7 @@ type Tally struct {
 	Reran                           int                 // simulations that were run twice
 	Differ                          []*Difference       // reruns that differed, sorted by seed
 	Hits                            int                 // faults that hit an app while it worked
+	Lost                            int                 // records whose loss was permitted
 	Checks                          oracle.Totals
 }
 
@@ -62,7 +63,7 @@ func (t *Tally) Line() string {
 	if t.Hits > 0 {
 		line += fmt.Sprintf(" hits=%d", t.Hits)
 	}
-	return line
+	return line + verdict.LostField(t.Lost)
 }
 
 // Run runs all seeds, or as many as it can until ctx is done, and counts the results.
@@ -152,6 +153,7 @@ func (t *Tally) add(r Record) {
 	}
 	t.Virtual += time.Duration(r.VirtualNs)
 	t.Hits += r.Hits
+	t.Lost += r.Lost
 	t.Checks.Add(r.Checks)
 	for _, probe := range r.Reached {
 		t.Reached[probe]++

@@ -27,6 +27,7 @@ type Record struct {
 	Used      []string        `json:"used,omitempty"`      // see chaos.Ingredients
 	Sometimes map[string]bool `json:"sometimes,omitempty"` // an app's Sometimes assertions
 	Hits      int             `json:"hits,omitempty"`      // faults that hit an app while it worked
+	Lost      int             `json:"lost,omitempty"`      // records whose loss was permitted
 	Checks    *oracle.Report  `json:"checks,omitempty"`
 }
 
@@ -37,7 +38,7 @@ func RecordOf(seed uint64, r *result.Result, err error) Record {
 	}
 	record := Record{
 		Seed: seed, Verdict: r.Verdict, Hash: fmt.Sprintf("%016x", r.Hash), VirtualNs: int64(r.Virtual), Kinds: r.Kinds(), Reached: r.Reached, Checks: r.Checks,
-		Used: r.Plan.Ingredients(r.Faults),
+		Used: r.Plan.Ingredients(r.Faults), Lost: len(r.Lost()),
 	}
 	if r.App != nil {
 		record.Hits = r.App.Hits

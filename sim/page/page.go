@@ -59,6 +59,7 @@ func Of(result *result.Result, seen *sim.Recording, command string) (reports.Run
 	if result.Plan.App != nil && result.Traffic != nil {
 		addApp(&run, result, seen)
 	}
+	addLosses(&run, result)
 	if seen.LeftOut > 0 {
 		run.LeftOut = append(run.LeftOut, fmt.Sprintf("%s lines, processes and changes were dropped because the recording was full", humanize.Comma(int64(seen.LeftOut))))
 	}

@@ -28,6 +28,7 @@ func OfProcesses(result *result.Result, command string) reports.Run {
 	report.Add(&run, result.Traffic, result.Findings)
 	run.Figures = appFigures(result, len(result.Traffic.Faults))
 	extendLastPhase(&run)
+	addLosses(&run, result)
 	return run
 }
 
@@ -35,6 +36,6 @@ func OfProcesses(result *result.Result, command string) reports.Run {
 // history and the steps.
 func OfClients(result *result.Result, seen *sim.Recording, command string) (reports.Run, error) {
 	run, err := Of(result, seen, command)
-	run.Title, run.Hash, run.Partitions, run.Figures = run.Title+" on real processes", "", nil, clientFigures(result)
+	run.Title, run.Hash, run.Partitions, run.Figures = run.Title+" on real processes", "", nil, append(lostFigures(result), clientFigures(result)...)
 	return run, err
 }

@@ -19,8 +19,14 @@ import (
 // durability reports what became of the acknowledged records. It claims that none was lost only if
 // the final read has reached the end of every partition.
 func durability(r *result.Result) []string {
-	permitted := r.Report.Exceptions[verdict.LostWrite]
-	lost, acksOne, acksAll := r.Report.Counts[verdict.LostWrite], permitted[validate.LostAcksOne], permitted[validate.LostAcksAll]+permitted[validate.Forgotten]
+	lost, acksOne, acksAll := r.Report.Counts[verdict.LostWrite], 0, 0
+	for _, record := range r.Lost() {
+		if record.Acks == history.AcksAll {
+			acksAll++
+		} else {
+			acksOne++
+		}
+	}
 	removed := 0
 	for _, n := range r.Checks.CleanedUp {
 		removed += n

@@ -21,6 +21,9 @@ func Run(w io.Writer, r *result.Result, seen *sim.Recording, kind string) {
 	switch r.Verdict {
 	case verdict.Pass:
 		fmt.Fprintf(w, "Seed %d passed: %s in %s of simulated time broke no guarantee.\n", r.Seed, english.Plural(r.FaultCount(), "fault", ""), duration(r.Virtual))
+		if lost := len(r.Lost()); lost > 0 {
+			fmt.Fprintf(w, "But the cluster LOST %s, which the settings permit.\n", english.Plural(lost, "acknowledged record", ""))
+		}
 	case verdict.Unknown:
 		fmt.Fprintf(w, "Seed %d proves nothing: %s.\n", r.Seed, strings.Join(r.Report.Unknown, "; "))
 	default:
@@ -40,11 +43,24 @@ func Run(w io.Writer, r *result.Result, seen *sim.Recording, kind string) {
 		return
 	}
 	Item(w, "Durability", durability(r)...)
+	writeLosses(w, r.Losses())
 	Item(w, "Ordering", ordering(r)...)
 	Item(w, "Recovery", recovery(r, seen)...)
 	Item(w, "Checks", checks(r.Checks)...)
 	fmt.Fprintln(w)
 	writePhases(w, r.Served)
+}
+
+// lossesMax is how many permitted losses a summary describes.
+const lossesMax = 3
+
+func writeLosses(w io.Writer, losses []result.Loss) {
+	for _, loss := range losses[:min(len(losses), lossesMax)] {
+		Item(w, "Loss", loss.Summary(), loss.Cause())
+	}
+	if more := len(losses) - lossesMax; more > 0 {
+		Item(w, "", fmt.Sprintf("The report shows %d more.", more))
+	}
 }
 
 func describeCluster(c *chaos.Cluster) string {

@@ -94,8 +94,8 @@ func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
 		change       func(*result.Result)
 		want, absent string
 	}{
-		"loss with acks=1":     {func(r *result.Result) { r.Report.Except(verdict.LostWrite, validate.LostAcksOne) }, "It lost 1 with acks=1", noLoss},
-		"loss with acks=all":   {func(r *result.Result) { r.Report.Except(verdict.LostWrite, validate.LostAcksAll) }, "It lost 1 to faults", noLoss},
+		"loss with acks=1":     {func(r *result.Result) { r.Report.Lost = []verdict.LostRecord{{Acks: history.AcksOne}} }, "It lost 1 with acks=1", noLoss},
+		"loss with acks=all":   {func(r *result.Result) { r.Report.Lost = []verdict.LostRecord{{Acks: history.AcksAll}} }, "It lost 1 to faults", noLoss},
 		"no final read":        {func(r *result.Result) { r.Checks.Passed = nil }, "No complete final read", noLoss},
 		"cleanup":              {func(r *result.Result) { r.Checks.CleanedUp = map[oracle.Excuse]int{validate.Retained: 3} }, "removed 3 records", "It lost"},
 		"permitted duplicate":  {func(r *result.Result) { r.Report.Except(verdict.Duplicate, validate.Retried) }, "duplicated 1, which Kafka permits", inOrder},

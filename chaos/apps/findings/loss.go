@@ -2,9 +2,12 @@ package findings
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"odradek/chaos/apps/traffic"
+	"odradek/linearizability/history"
+	"odradek/linearizability/verdict"
 )
 
 // checkLoss finds the records that a producer considers written, and that are not in the topic.
@@ -35,10 +38,27 @@ func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
 			Kind: ClusterLost, Warning: true, At: s.Sent, Count: len(byCluster), Text: describeLoss(s),
 			Advice: "This is not the program's doing: the faults destroyed every replica that had the record, or a broker has a bug. " +
 				"A topic needs three replicas and min.insync.replicas=2 to survive the loss of one.",
-			Story: x.briefStory(s.attempts(), nil),
+			Story: x.briefStory(s.attempts(), nil), Lost: lostRecords(t, byCluster),
 		})
 	}
 	return found
+}
+
+// lostRecords describes the lost attempts of a topic.
+func lostRecords(t *topic, lost []*send) (records []verdict.LostRecord) {
+	for _, s := range lost {
+		record := verdict.LostRecord{
+			Process: s.Client, Partition: history.Partition{Topic: s.Partition.Topic, Index: s.Partition.Index}, Offset: s.offset,
+			Value: s.content.String(), Acks: history.Acks(s.Acks), Sent: int64(s.Sent), Acked: int64(max(s.Sent, s.Answered)), Resumed: math.MaxInt64,
+		}
+		for _, later := range t.sends {
+			if later.partition == s.partition && later.stored != nil && int64(later.Answered) > record.Acked {
+				record.Resumed = min(record.Resumed, int64(later.Answered))
+			}
+		}
+		records = append(records, record)
+	}
+	return records
 }
 
 // lostPermanently reports whether an attempt was lost, and no other one replaces it. A client that

@@ -1,6 +1,10 @@
 package traffic
 
-import "time"
+import (
+	"time"
+
+	"odradek/linearizability/verdict"
+)
 
 // A Finding is something wrong that happened to a program's records.
 type Finding struct {
@@ -13,6 +17,8 @@ type Finding struct {
 	// Warning is set if a correct program may behave in this way, so the run does not fail.
 	Warning bool
 	Story   []Step // of the first affected record
+	// Lost holds the records of a warning about a loss by the cluster.
+	Lost []verdict.LostRecord
 }
 
 // A Step is one event in the story of a record.

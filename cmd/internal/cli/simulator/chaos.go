@@ -213,9 +213,11 @@ func (o *chaosOptions) runClients(ctx context.Context, out io.Writer, options pr
 		return nil, err
 	}
 	result.Checks.Print(out)
+	converted := resultOfClients(result)
+	converted.ExplainLosses(out, false)
 	err = errors.Join(explain(result), o.releaseDir(out, options.Dir, result.Verdict))
 	fmt.Fprintln(out, result.Line())
-	return resultOfClients(result), err
+	return converted, err
 }
 
 // makeDir creates the directory of --dir, or a temporary one.

@@ -176,7 +176,8 @@ func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options pr
 		return r, o.releaseDir(out, options.Dir, verdict.Pass)
 	}
 	err = o.releaseDir(out, options.Dir, r.Verdict)
-	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d hits=%d\n", r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count(), r.App.Hits)
+	fmt.Fprintf(out, "seed=%d verdict=%s wall=%.1fs faults=%d violations=%d hits=%d%s\n",
+		r.Seed, r.Verdict, r.Wall.Seconds(), len(r.Traffic.Faults), r.Count(), r.App.Hits, verdict.LostField(len(r.Lost())))
 	return r, err
 }
 

@@ -120,7 +120,7 @@ func (a *chaosAppOptions) name() string { return cmp.Or(a.servicesFile, strings.
 
 // resultOfClients converts the result of the built-in clients to the type that all other runs have.
 func resultOfClients(r *proc.Result) *result.Result {
-	converted := &result.Result{Seed: r.Seed, Verdict: r.Verdict, Wall: r.Wall, Report: r.Report.Report, Checks: r.Checks}
+	converted := &result.Result{Seed: r.Seed, Verdict: r.Verdict, Wall: r.Wall, Faults: r.Faults, Report: r.Report.Report, Checks: r.Checks}
 	for _, text := range r.Violations {
 		kind, words, _ := strings.Cut(text, ": ")
 		converted.Violations = append(converted.Violations, result.Violation{Kind: kind, Words: words})

@@ -116,7 +116,7 @@ func (o *chaosOptions) runSeeds(command *cobra.Command, first *chaos.Plan, last 
 	if o.app.file != nil {
 		fmt.Fprintf(out, " hits=%d", tally.Hits)
 	}
-	fmt.Fprintln(out)
+	fmt.Fprintln(out, verdict.LostField(tally.Lost))
 	return verdictError(overall)
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"odradek/broker/base/junit"
@@ -93,6 +94,10 @@ func (j *junitReport) addRun(seed uint64, r *result.Result, err error, replay, o
 	c.Seconds = float64(wall.Milliseconds()) / 1000
 	if record.Verdict != verdict.Pass {
 		c.Output = output
+	} else if record.Lost > 0 {
+		var losses strings.Builder
+		r.ExplainLosses(&losses, true)
+		c.Output = fmt.Sprintf("%sreplay with: %s\n", &losses, replay)
 	}
 	j.seeds[seed] = c
 }
@@ -157,7 +162,13 @@ func (j *junitReport) write(cause error) error {
 	return nil
 }
 
+// seedCase converts the record of a seed to a case. Like an accepted failure, a pass with a permitted loss
+// is skipped: it must not be shown as a success, and must not fail a build whose exit code is 0.
 func seedCase(r campaign.Record, text string) junit.Case {
+	if r.Verdict == verdict.Pass && r.Lost > 0 {
+		message := "permitted loss of " + english.Plural(r.Lost, "acknowledged record", "")
+		return junit.Case{Name: fmt.Sprint("seed ", r.Seed), Skipped: &junit.Skip{Message: message}, Output: text}
+	}
 	return newCase(fmt.Sprint("seed ", r.Seed), r.Verdict, strings.Join(slices.Concat(r.Kinds, r.Open), ", "), text)
 }
 

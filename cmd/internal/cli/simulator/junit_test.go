@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/broker/base/junit"
 	"odradek/broker/base/testutil"
 	"odradek/chaos"
 	"odradek/chaos/result"
@@ -55,6 +56,20 @@ func TestJUnitPassesOnlyIfTheCampaignDoes(t *testing.T) {
 			t.Errorf("%s: got error %#v, want one unless the campaign passed", c.records, err)
 		}
 		wantInFile(t, report, c.counts, c.reason)
+	}
+}
+
+func TestJUnitShowsAPermittedLossAsNoSuccess(t *testing.T) {
+	t.Chdir(t.TempDir())
+	j := junitReport{file: "report", seeds: map[uint64]junit.Case{}}
+	r := &result.Result{Verdict: verdict.Pass, Faults: []chaos.Outcome{{Fault: chaos.Fault{Kind: chaos.PowerLoss}, Nodes: []int{1}}}}
+	r.Report.Lost = []verdict.LostRecord{{Process: "producer-1", Offset: 7, Value: "order"}}
+	j.addRun(1, r, nil, "again", "")
+	j.addStored(campaign.RecordOf(2, r, nil))
+	testutil.Must(t, j.write(nil))
+	wantInFile(t, "report", `failures="0" errors="0" skipped="2"`, "permitted loss of 1 acknowledged record", "power-loss", "offset 7: order of producer-1")
+	if tally, _ := campaign.Merge([]campaign.Record{campaign.RecordOf(1, r, nil), campaign.RecordOf(2, r, nil)}); !strings.HasSuffix(tally.Line(), " lost=2") {
+		t.Errorf("got the line %q, want the lost records of both seeds", tally.Line())
 	}
 }
 
