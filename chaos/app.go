@@ -80,11 +80,15 @@ const AppPartitions = 3
 // appReplicas is the replication factor of an app's topics, if the cluster has enough nodes.
 const appReplicas = 3
 
-// On returns the topic as it is created on a cluster, with up to three replicas. On a smaller
-// cluster, min.insync.replicas is lowered to the number of nodes.
+// On returns the topic as it is created on a cluster, with default.replication.factor replicas, or up
+// to three if that is not set. On a smaller cluster, min.insync.replicas is lowered to the number of nodes.
 func (t AppTopic) On(c *Cluster) Topic {
 	const key = "min.insync.replicas"
-	topic := Topic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: min(appReplicas, c.Nodes), Config: maps.Clone(t.Config)}
+	replicas, err := strconv.Atoi(c.Config["default.replication.factor"])
+	if err != nil {
+		replicas = appReplicas
+	}
+	topic := Topic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: min(replicas, c.Nodes), Config: maps.Clone(t.Config)}
 	if insync, err := strconv.Atoi(t.Config[key]); err == nil && insync > c.Nodes && insync <= appReplicas {
 		topic.Config[key] = strconv.Itoa(c.Nodes)
 	}

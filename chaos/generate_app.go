@@ -166,29 +166,40 @@ var clientLimits = []string{"group.", "offsets.", "share.", "transaction", reque
 func (c Cluster) ForApp() Cluster {
 	c.Mechanism, c.Quotas = "", nil
 	c.Own = slices.DeleteFunc(slices.Clone(c.Own), func(own OwnSettings) bool { return own.Config["min.insync.replicas"] != "" })
-	replicas, insync := strconv.Itoa(min(appReplicas, c.Nodes)), strconv.Itoa(min(2, c.Nodes))
 	config := map[string]string{}
 	maps.Copy(config, c.Config)
 	maps.DeleteFunc(config, func(key, _ string) bool {
 		return slices.ContainsFunc(clientLimits, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	})
+	maps.Copy(config, internalTopicSizes(c.Nodes))
 	maps.Copy(config, map[string]string{
-		"auto.create.topics.enable":                        "true",
-		"num.partitions":                                   strconv.Itoa(AppPartitions),
-		"default.replication.factor":                       replicas,
-		"min.insync.replicas":                              insync,
-		"log.flush.interval.messages":                      "1",
-		"offsets.topic.num.partitions":                     "2",
-		"offsets.topic.replication.factor":                 replicas,
-		"transaction.state.log.num.partitions":             "2",
-		"transaction.state.log.replication.factor":         replicas,
-		"transaction.state.log.min.isr":                    insync,
-		"share.coordinator.state.topic.num.partitions":     "2",
-		"share.coordinator.state.topic.replication.factor": replicas,
-		"share.coordinator.state.topic.min.isr":            insync,
-		"group.initial.rebalance.delay.ms":                 "0",
-		"group.min.session.timeout.ms":                     "1000",
+		"auto.create.topics.enable":        "true",
+		"num.partitions":                   strconv.Itoa(AppPartitions),
+		"default.replication.factor":       strconv.Itoa(min(appReplicas, c.Nodes)),
+		"min.insync.replicas":              strconv.Itoa(min(2, c.Nodes)),
+		"log.flush.interval.messages":      "1",
+		"group.initial.rebalance.delay.ms": "0",
+		"group.min.session.timeout.ms":     "1000",
 	})
 	c.Config = config
 	return c
+}
+
+// WithSettingsOf returns the cluster with the broker settings of one that a user has described, in place
+// of those of ForApp. It adds only the sizes of internal topics that the user has left open.
+func (c Cluster) WithSettingsOf(described Cluster) Cluster {
+	c.Config, c.Own = internalTopicSizes(c.Nodes), described.Own
+	maps.Copy(c.Config, described.Config)
+	return c
+}
+
+// internalTopicSizes returns settings for small internal topics. Their replication is the default one,
+// as far as the nodes allow.
+func internalTopicSizes(nodes int) map[string]string {
+	insync := strconv.Itoa(min(2, nodes))
+	config := map[string]string{"transaction.state.log.min.isr": insync, "share.coordinator.state.topic.min.isr": insync}
+	for _, keys := range internalKeys {
+		config[keys.partitions], config[keys.factor] = "2", strconv.Itoa(min(appReplicas, nodes))
+	}
+	return config
 }

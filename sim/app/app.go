@@ -39,7 +39,7 @@
 //
 // If there are enough nodes, topics have three replicas and min.insync.replicas=2. Records are
 // synced before they are acknowledged. The cluster loses nothing that it acknowledged with
-// acks=all, so any loss is a bug in the program.
+// acks=all, so any loss is a bug in the program. A plan file has its own settings instead.
 //
 // # Assertions
 //

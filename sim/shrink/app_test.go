@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -30,5 +31,13 @@ func TestShrinkKeepsTheServicesAndOnlyTheirNecessaryFaults(t *testing.T) {
 	}
 	if plan.App.Inputs[0].Count != 100 {
 		t.Error("the search changed the original plan")
+	}
+}
+
+func TestFewerNodesKeepTheSettingsOfAnApp(t *testing.T) {
+	config := map[string]string{"min.insync.replicas": "1", "offsets.topic.replication.factor": "3"}
+	got := fewerNodes(chaos.Plan{App: &chaos.App{}, Cluster: chaos.Cluster{Nodes: 3, Config: config}})[1].Cluster.Config
+	if want := map[string]string{"min.insync.replicas": "1", "offsets.topic.replication.factor": "2"}; !maps.Equal(got, want) {
+		t.Errorf("got %v for two nodes, want %v", got, want)
 	}
 }

@@ -292,7 +292,7 @@ func fewerNodes(plan chaos.Plan) (all []chaos.Plan) {
 		p := plan
 		p.Cluster.Nodes, p.Cluster.Racks = nodes, min(plan.Cluster.Racks, nodes)
 		if p.App != nil { // otherwise the app would fail because its topics cannot be created
-			p.Cluster = p.Cluster.ForApp()
+			p.Cluster.Config = limitReplicas(p.Cluster.Config, nodes)
 		}
 		p.Cluster.Own = slices.DeleteFunc(slices.Clone(p.Cluster.Own), func(own chaos.OwnSettings) bool { return own.Node > nodes })
 		p.Cluster.Topics = slices.Clone(p.Cluster.Topics)
@@ -310,6 +310,18 @@ func fewerNodes(plan chaos.Plan) (all []chaos.Plan) {
 		all = append(all, p)
 	}
 	return all
+}
+
+// limitReplicas returns broker settings in which no number of replicas exceeds that of the nodes.
+func limitReplicas(config map[string]string, nodes int) map[string]string {
+	config = maps.Clone(config)
+	for key, value := range config {
+		countsReplicas := key == "min.insync.replicas" || strings.HasSuffix(key, ".min.isr") || strings.HasSuffix(key, ".replication.factor")
+		if n, err := strconv.Atoi(value); err == nil && countsReplicas && n > nodes {
+			config[key] = strconv.Itoa(nodes)
+		}
+	}
+	return config
 }
 
 // shorterWaits makes a triggered fault fire only once, or wait half as long.

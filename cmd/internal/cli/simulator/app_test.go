@@ -64,6 +64,26 @@ func TestSavedPlanKeepsItsAppUnlessFlagsOverrideIt(t *testing.T) {
 	}
 }
 
+func TestAppRunsWithTheSettingsOfAPlanFile(t *testing.T) {
+	o := withAppFlags(t, "--app", ".", "--app-topic", "orders")
+	o.planFile = filepath.Join(t.TempDir(), "plan.json")
+	testutil.Must(t, os.WriteFile(o.planFile, []byte(`{"odradek_plan": 1, "seed": 1, "phases": {"calm": "4s", "faults": "9s", "heal": "6s", "read": "4s"},
+		"cluster": {"nodes": 3, "topics": [{"name": "t", "partitions": 1, "replication_factor": 3}], "config": {"min.insync.replicas": "1",
+		"default.replication.factor": "2", "offsets.topic.replication.factor": "1", "group.max.size": "5"}}}`), 0o644))
+	described, err := o.basePlan()
+	testutil.Must(t, err)
+	plan, err := o.plan()
+	testutil.Must(t, err)
+	for key, want := range described.Cluster.Config {
+		if got := plan.Cluster.Config[key]; got != want {
+			t.Errorf("got %s=%s, want the plan's %s", key, got, want)
+		}
+	}
+	if orders := plan.ClusterWithAppTopics().Topics[0]; orders.ReplicationFactor != 2 || plan.Durable(orders) {
+		t.Errorf("got %+v and the settings %v, want two replicas that are not synced", orders, plan.Cluster.Config)
+	}
+}
+
 func TestEveryScenarioWithOneClusterAcceptsAnApp(t *testing.T) {
 	for _, scenario := range scenarios.All {
 		o := withAppFlags(t, "--app", ".")

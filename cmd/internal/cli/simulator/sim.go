@@ -299,6 +299,10 @@ func (o *simOptions) plan() (chaos.Plan, error) {
 		return plan, fmt.Errorf("%s is the plan of a user's program: pass the program with --app or --services", o.planFile)
 	}
 	withApp, err := o.app.apply(plan)
+	if err == nil && o.planFile != "" && plan.App == nil && withApp.App != nil {
+		withApp.Cluster = withApp.Cluster.WithSettingsOf(plan.Cluster)
+		err = withApp.Validate()
+	}
 	if o.planFile != "" || o.scenario != "" {
 		o.dropped = chaos.DroppedParts(plan, withApp)
 	}
