@@ -30,6 +30,11 @@ func (x *index) checkEnding(pipelines []chaos.Pipeline, o *Outcome) {
 	if len(o.Unknown) > 0 || slices.ContainsFunc(o.Findings, func(f traffic.Finding) bool { return !f.Warning }) {
 		return
 	}
+	if len(pipelines) == 0 {
+		o.Unknown = append(o.Unknown, "no pipeline is declared, so missing and duplicated outputs go unnoticed; "+
+			"name the topic or sink that each input must reach under `pipelines`, or with --expect FROM:TO:at-least-once")
+		return
+	}
 	if x.log.Ending.RepeatsInputs && !slices.ContainsFunc(pipelines, x.judgesRepeat) {
 		o.Unknown = append(o.Unknown, "no exactly-once pipeline has a repeated input; check that `duplicates` names a topic that feeds one")
 		return
@@ -85,9 +90,6 @@ func (x *index) faultsOf(instance string) (story []traffic.Step) {
 // weaknesses returns the reasons why a pass proves less than it seems to.
 func (x *index) weaknesses(pipelines []chaos.Pipeline) []string {
 	all := slices.Clone(x.log.Weaknesses)
-	if len(pipelines) == 0 {
-		all = append(all, "no pipeline is declared, so missing and duplicated outputs pass")
-	}
 	if idle := x.idleInstances(); len(idle) > 0 && !x.log.Ending.Backlog {
 		all = append(all, strings.Join(idle, ", ")+" got no work after the incident; use more inputs or partitions")
 	}

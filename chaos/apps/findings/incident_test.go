@@ -92,7 +92,7 @@ func TestEveryInstanceMustAcceptAFreshRequest(t *testing.T) {
 		"instance-dead: app-2 accepted none of its 2": {Status: 503, Sent: time.Hour},
 		"none was left for the deadline":              {Status: 503, Sent: time.Minute},
 		"status 400 suggests":                         {Status: 400, Sent: time.Hour},
-		"weak-pass: no pipeline":                      {Status: 200, Sent: time.Hour, Effective: true},
+		"unknown: [no pipeline is declared":           {Status: 200, Sent: time.Hour, Effective: true},
 	} {
 		r := newIncidentRun(chaos.Incident{}, "a")
 		last.Instance = "app-2"
