@@ -89,3 +89,18 @@ func testExternalParts(t *testing.T, service *host.Program) {
 		t.Errorf("got the error %v without a readiness check, want a failed setup", err)
 	}
 }
+
+// flakyDependencyLosesResponses is a part of TestUnmodifiedProgram, which builds the program.
+func flakyDependencyLosesResponses(t *testing.T, service *host.Program) {
+	options := shopOptions(t, service)
+	options.Plan.Phases.Faults = seconds(20)
+	options.Plan.App.Incident = &chaos.Incident{FlakyEndpoints: true, Deadline: seconds(30)}
+	result, err := Run(options)
+	testutil.Must(t, err)
+	var text strings.Builder
+	result.Explain(&text)
+	// The shop exits if a call of its store fails, and the plan has no other fault of that link.
+	if !strings.Contains(text.String(), "hits: app lost a response of db") || result.App.ErrorExits == 0 {
+		t.Errorf("got %v, want a lost response of db that makes the shop exit:\n%s", result.App, &text)
+	}
+}

@@ -106,6 +106,7 @@ func TestUnmodifiedProgram(t *testing.T) {
 	t.Run("findings", func(t *testing.T) { testFindings(t, simulate) })
 	t.Run("services", func(t *testing.T) { servicesReachEachOtherUnlessTheNetworkFails(t, simulate) })
 	t.Run("external parts", func(t *testing.T) { testExternalParts(t, service) })
+	t.Run("flaky dependency", func(t *testing.T) { flakyDependencyLosesResponses(t, service) })
 	t.Run("power loss", func(t *testing.T) { powerLossDestroysOnlyUnsyncedWrites(t, simulate) })
 
 	t.Run("the run waits for a session timeout, and no longer than necessary", func(t *testing.T) {

@@ -549,7 +549,7 @@ func (a *appRun) check() {
 		r.Report.Unknown = append(r.Report.Unknown, "no instance connected to the cluster; its addresses are in $"+chaos.BootstrapVariables[0]+" and in {bootstrap}, and --port gives it a fixed one")
 	}
 	r.App.Hits = findings.CountHits(log)
-	a.reportHits()
+	r.AddExchanges(a.tap.director.Hits())
 	r.RequireHits()
 	facts := oracle.Run{Plan: &a.plan, History: &history.Table{}, RealProcesses: true, Responses: map[kmsg.Key]bool{
 		kmsg.Produce: len(log.Produces) > 0, kmsg.OffsetCommit: len(log.Commits) > 0, kmsg.OffsetFetch: len(log.Assignments) > 0,

@@ -32,12 +32,3 @@ func (a *appRun) followExchange(c *relayed) (request, response func([]byte) bool
 	}
 	return request, response
 }
-
-// reportHits shows which services have lost responses, and keeps the run from passing if one was spared.
-func (a *appRun) reportHits() {
-	lines, spared := a.tap.director.Hits()
-	for _, line := range lines {
-		a.notify(line)
-	}
-	a.outcome.Report.Unknown = append(a.outcome.Report.Unknown, spared...)
-}

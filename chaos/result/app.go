@@ -62,6 +62,12 @@ func (r *Result) CheckRecords(plan *chaos.Plan) {
 	}
 }
 
+// AddExchanges records which services have lost responses of their dependencies, and keeps the run from
+// passing if one was spared. The arguments are the results of aim.Director.Hits.
+func (r *Result) AddExchanges(lines, spared []string) {
+	r.Exchanges, r.Report.Unknown = lines, append(r.Report.Unknown, spared...)
+}
+
 // RequireHits keeps a run from passing if no fault has hit the program while it worked, or if a
 // part of its incident did not occur.
 func (r *Result) RequireHits() {

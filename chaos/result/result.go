@@ -72,6 +72,8 @@ type Result struct {
 	Findings []traffic.Finding
 	// Coverage reports, for each pipeline and group, how many of an app's records could be checked.
 	Coverage []findings.Coverage
+	// Exchanges has a line for each service and dependency whose responses an incident loses.
+	Exchanges []string `json:",omitempty"`
 	// Overloaded is set if an incident on real processes has passed on an overloaded machine.
 	Overloaded bool `json:",omitempty"`
 }
@@ -121,6 +123,9 @@ func (r *Result) Line() string {
 // the exceptions that were granted, and the reasons for an unknown verdict.
 func (r *Result) Explain(w io.Writer) {
 	counts := map[string]int{}
+	for _, line := range r.Exchanges {
+		fmt.Fprintln(w, line)
+	}
 	for _, c := range r.Coverage {
 		fmt.Fprintln(w, c)
 	}

@@ -103,7 +103,7 @@ func (e *Exchange) LosesResponse(now time.Duration, bytes int) bool {
 	}
 	c.hit[at], c.spare = true, responsesBetweenLosses
 	text := fmt.Sprintf("lose the response of %s to a request of %d bytes from %s", c.peer, sent, e.instance)
-	d.observer.AddFault(traffic.Fault{From: now, To: now, Kind: string(chaos.AimedLostResponses), Machines: []string{e.instance}, Text: text, BeyondCluster: true})
+	d.observer.AddFault(traffic.Fault{From: now, To: now, Kind: string(chaos.AimedLostResponses), Machines: []string{e.instance}, Text: text, BeyondCluster: true, Aimed: true})
 	d.target.Notify(fmt.Sprintf("fault %v %s", now.Round(time.Millisecond), text))
 	return true
 }

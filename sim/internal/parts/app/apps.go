@@ -409,6 +409,7 @@ func (a *apps) checkApp() {
 		return
 	}
 	a.Result.CheckRecords(a.Plan)
+	a.Result.AddExchanges(a.traffic.director.Hits())
 	// Assertions need no records, and a plan may have no faults on purpose, as after --shrink.
 	if len(a.Result.Assertions) == 0 && a.Plan.Branch == nil && len(a.Plan.Schedule)+result.AppFaults(a.Plan) > 0 {
 		a.Result.RequireHits()

@@ -3,6 +3,7 @@ package app
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 	"uuid"
@@ -21,16 +22,18 @@ import (
 )
 
 // A trafficTap feeds a run's connections, processes, faults and leaders to a traffic.Observer. It
-// does not affect the run.
+// affects the run only through the director's faults.
 type trafficTap struct {
 	apps     *apps
 	observer *traffic.Observer
 	brokers  []string
 	conns    map[[2]netsim.End]*traffic.Conn // by client and broker
+	// exchanges follows the connections from instances to dependencies, by their two ends.
+	exchanges map[[2]netsim.End]*aim.Exchange
 }
 
 func newTrafficTap(a *apps) *trafficTap {
-	t := &trafficTap{apps: a, conns: map[[2]netsim.End]*traffic.Conn{}}
+	t := &trafficTap{apps: a, conns: map[[2]netsim.End]*traffic.Conn{}, exchanges: map[[2]netsim.End]*aim.Exchange{}}
 	for number := 1; number <= a.Plan.Cluster.Nodes; number++ {
 		t.brokers = append(t.brokers, result.NodeName(number))
 	}
@@ -71,6 +74,8 @@ func (t *trafficTap) sent(at clock.Time, from, to netsim.End, data []byte) {
 			}
 			c.BrokerSent(at.Sub(0), data)
 		}
+	default:
+		t.followExchange(at.Sub(0), from, to, data)
 	}
 }
 
@@ -89,6 +94,8 @@ func (t *trafficTap) ended(n *host.Node, exit host.Exit) {
 		how = "terminated by SIGTERM"
 	}
 	t.observer.Ended(t.now(), n.Name(), how)
+	// A later process may reuse the ports.
+	maps.DeleteFunc(t.exchanges, func(ends [2]netsim.End, _ *aim.Exchange) bool { return ends[0].Host == n.Name() })
 }
 
 // recordReport learns topic IDs and leaders from a broker's report.
