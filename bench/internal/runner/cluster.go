@@ -18,7 +18,6 @@ import (
 
 	"odradek/bench/internal/jit"
 	"odradek/bench/internal/results"
-	"odradek/broker/config"
 )
 
 // A spec describes the cluster that a row needs.
@@ -73,7 +72,8 @@ func (r *run) newCluster(s spec) {
 	// Files are deleted soon, so that one round does not pay for an earlier one.
 	c.spec.settings = slices.Concat([]string{
 		"offsets.topic.num.partitions=8", "transaction.state.log.num.partitions=8", "group.initial.rebalance.delay.ms=0",
-		fmt.Sprint("min.insync.replicas=", min(c.voters(), 2)), "log.segment.delete.delay.ms=1000", config.NoFlush,
+		fmt.Sprint("min.insync.replicas=", min(c.voters(), 2)), "log.segment.delete.delay.ms=1000",
+		"log.flush.scheduler.interval.ms=9223372036854775807",
 	}, s.settings)
 	if s.tiered && r.side.isKafka() {
 		c.nodes.program = r.peerFile("tiered-cluster")

@@ -29,7 +29,7 @@ func TestDescribePlan(t *testing.T) {
 	describePlan(&out, &plan)
 	want := `seed 4: 3 nodes, 2 faults; 5s calm, 35s of faults, 10s to heal, 10s to read
 topic t0: 2 partitions of 3 replicas, min.insync.replicas 2, acknowledged when synced
-topic t1: 1 partition of 1 replica, min.insync.replicas 1
+topic t1: 1 partition of 1 replica, min.insync.replicas 1, acknowledged when synced
 producer-1: 12.5 records/s of 100 bytes to t0 and t1, acks all, idempotent, 3 keys, linger 5ms, lz4
 producer-2: 3 records/s of 20 bytes to t0, acks 0
 consumer-1: t0 and t1 from the beginning
