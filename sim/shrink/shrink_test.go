@@ -41,7 +41,7 @@ func has(p chaos.Plan, kind chaos.Kind) bool {
 // bigPlan returns a large generated plan.
 func bigPlan(t *testing.T) chaos.Plan {
 	for seed := uint64(1000); seed < 5000; seed++ {
-		p := chaos.Draw(seed)
+		p := chaos.DrawUnfocused(seed, chaos.RunDefault)
 		if len(p.Schedule) > 20 && len(p.Producers) > 1 && p.Cluster.Nodes == 5 && has(p, chaos.Crash) && has(p, chaos.Pause) && len(p.Groups) > 0 {
 			return p
 		}
