@@ -419,8 +419,9 @@ func TestZoneThatIsCutOffFailsOnlyTheWritesThatCannotCommit(t *testing.T) {
 		c.block(syscall.EHOSTUNREACH, func(from int, to string) bool { return from > 3 != (to >= "node4") })
 		old := dial()
 		produce(old, "spread", -1, kerr.NotEnoughReplicasAfterAppend)
+		produce(dial(), "spread", -1, kerr.NotEnoughReplicas)
+		produce(dial(), "spread", 1, nil) // as in Kafka: this zone may be the last that runs
 		for _, acks := range []int16{-1, 1} {
-			produce(dial(), "spread", acks, kerr.NotEnoughReplicas)
 			produce(old, "local", acks, nil)
 		}
 		produce(old, "spread", -1, io.EOF) // so that the producer refreshes its metadata

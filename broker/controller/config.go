@@ -87,6 +87,9 @@ type Config struct {
 	// Tails lists the records that the node has acknowledged above the high watermarks. It must not wait
 	// for the disk, and is only used after a call of Controller.Lease.
 	Tails func() []health.Tail
+	// Orphaned reports whether the node has waited long enough for a controller that does not respond. It
+	// must not block, and is only used by Controller.Lease.
+	Orphaned func() bool
 	// Recovered, if set, reports whether this process has opened all logs that earlier ones left in a
 	// data directory. It must not wait for a disk.
 	Recovered func(dir metadata.UUID) bool

@@ -30,6 +30,9 @@ func (c *Controller) Lease() health.Lease {
 		c.health.changed.Send()
 	}
 	if !c.InSession() {
+		if c.cfg.Orphaned() {
+			return health.Held // Any controller has ended its session by now, as Kafka's would have.
+		}
 		return health.NoLease
 	}
 	return health.Lease(l.state.Load())

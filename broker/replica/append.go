@@ -168,10 +168,7 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 	if p.lead == nil || p.tiering.leader != nil && p.tiering.leader.Adopting() {
 		return kerr.NotLeaderForPartition
 	}
-	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend)) {
-		return kerr.NotEnoughReplicas
-	}
-	if acks != 0 && p.isStuck() {
+	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend) || p.isStuck()) {
 		return kerr.NotEnoughReplicas
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 // can't commit. A write that waits there holds up all responses on its connection, and keeps its producer
 // from looking for a new leader. Such a partition therefore fails its waiting writes, and rejects new ones
 // before it appends them. However long that lasts, retries add only one copy of each write that had waited.
+// Writes with acks=1 need no commit, and depend only on the lease (unconfirmed.go).
 
 // cutOff describes a node that reaches neither a controller nor the given brokers.
 type cutOff struct {
@@ -38,12 +39,10 @@ func (m *Manager) SetCutOff(brokers []int32, patience time.Duration) {
 	})
 }
 
-// failStuckWrites ends the appends that wait for the high watermark in vain. p.mu is held.
+// failStuckWrites ends the appends with acks=-1 that wait in vain. p.mu is held.
 func (p *Partition) failStuckWrites() {
 	if p.lead != nil && p.isStuck() {
-		fail := func(a *PendingAppend) { p.complete(a, kerr.NotEnoughReplicasAfterAppend) }
-		p.uncommitted.releaseAll(fail)
-		p.unconfirmed.releaseAll(fail)
+		p.uncommitted.releaseAll(func(a *PendingAppend) { p.complete(a, kerr.NotEnoughReplicasAfterAppend) })
 	}
 }
 

@@ -32,17 +32,19 @@ func TestCutOffLeaderFailsWritesOnlyWhileAnUnreachableFollowerDoesNotFetch(t *te
 
 		cutOffFrom(3)
 		all.want(t, kerr.NotEnoughReplicasAfterAppend)
-		one.want(t, kerr.NotEnoughReplicasAfterAppend)
 		c.produce(1, -1, "rejected", 1).want(t, kerr.NotEnoughReplicas)
-		c.produce(1, 1, "rejected", 1).want(t, kerr.NotEnoughReplicas)
+		another := c.produce(1, 1, "waits for the lease", 1)
+		one.wantNone(t)
 
 		c.unstall(3)
 		c.settle()
 		resumed := c.produce(1, -1, "resumed", 1)
 		c.settle()
 		resumed.want(t, nil)
-		if offset := resumed.get().FirstOffset; offset != 3 {
-			t.Errorf("got the offset %d, want 3: rejected writes must not be appended", offset)
+		one.want(t, nil)
+		another.want(t, nil)
+		if offset := resumed.get().FirstOffset; offset != 4 {
+			t.Errorf("got the offset %d, want 4: rejected writes must not be appended", offset)
 		}
 	})
 }

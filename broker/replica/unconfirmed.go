@@ -12,7 +12,8 @@ import (
 //
 // Without the lease, the append completes when the high watermark passes it, so writes continue while
 // the metadata quorum is unavailable. It also completes when the lease is granted: the metadata is
-// current then, and the append would have failed if the replica had stopped leading.
+// current then, and the append would have failed if the replica had stopped leading. If no controller
+// responds for a whole session, the node takes the lease itself, because Kafka accepts such writes too.
 //
 // While the lease is ending, appends wait too, so that followers can copy the tail and take over. That is
 // of no use if the high watermark is stuck and the controller does not move the partition. The leader then

@@ -34,6 +34,9 @@ const (
 	staleTicks = 4 * patienceTicks
 	// slowSyncTicks is how long a slow fsync is remembered, which bridges the time to the next one.
 	slowSyncTicks = 6 * patienceTicks
+	// orphanTicks is how long a node listens for a controller before it is orphaned. That is a session,
+	// and one more tick in which its peers can report that it was fenced.
+	orphanTicks = 2*patienceTicks + 1
 )
 
 // Config configures a Monitor.
@@ -70,6 +73,11 @@ type State struct {
 	// Verdict is the active controller's for this node, and Demoted lists all demoted nodes.
 	Verdict health.Verdict
 	Demoted []int32
+
+	// at is the time of the tick, and answeredAt that of the last response to a heartbeat before it.
+	at, answeredAt time.Time
+	// unansweredTicks counts the ticks since that response, or since the process last woke from a pause.
+	unansweredTicks int
 }
 
 // CutOffFrom returns the unreachable brokers if the node is alone, and otherwise none.
@@ -115,6 +123,18 @@ func New(cfg Config) *Monitor {
 // State returns the latest state, which must not be modified. It never blocks.
 func (m *Monitor) State() *State { return m.state.Load() }
 
+// Orphaned reports whether the node has listened for a controller for a whole session, and has found no
+// sign that the cluster continues without it. Time in which the process was paused does not count.
+func (m *Monitor) Orphaned() bool {
+	s := m.State()
+	return s.unansweredTicks >= orphanTicks && !s.Isolated && !s.Outdated && m.isUnanswered(s, m.cfg.Controller.Standing().At)
+}
+
+// isUnanswered reports whether the process has neither paused nor reached a controller since a tick.
+func (m *Monitor) isUnanswered(since *State, answeredAt time.Time) bool {
+	return time.Since(since.at) < m.patience && since.answeredAt.Equal(answeredAt)
+}
+
 // Fetched records the outcome of a follower's request to a leader. While those succeed, few pings are needed.
 func (m *Monitor) Fetched(leader int32, took time.Duration, err error) {
 	m.mu.Lock()
@@ -146,11 +166,14 @@ func (m *Monitor) Run(ctx context.Context, onTick func(before, now *State)) {
 func (m *Monitor) tick(ctx context.Context) *State {
 	m.ticks++
 	standing, image := m.cfg.Controller.Standing(), m.cfg.Controller.Image()
-	s := &State{Demoted: standing.Verdicts.Demoted()}
+	s := &State{Demoted: standing.Verdicts.Demoted(), at: time.Now(), answeredAt: standing.At}
 	m.tickDisks(s)
 	self := image.Brokers[m.cfg.NodeID]
 	if self == nil || self.Epoch != m.cfg.Controller.BrokerEpoch() || standing.At.IsZero() || m.cfg.Net == nil {
 		return s // the image may be that of a copy's original
+	}
+	if before := m.State(); m.isUnanswered(before, standing.At) {
+		s.unansweredTicks = before.unansweredTicks + 1
 	}
 	if v := standing.Verdicts.Of(self.ID); v.Epoch == self.Epoch {
 		s.Verdict = v
