@@ -181,6 +181,7 @@ func (a *active) catchUp() bool {
 func (a *active) processBatch(batch []*pending) {
 	for {
 		now := time.Now()
+		a.sessions.listen(now)
 		for _, p := range batch {
 			if req, ok := p.req.(*kmsg.AssignReplicasToDirsRequest); ok {
 				a.full.record(req, decide.FullDirectory, now.Add(fullExpiry))
@@ -437,11 +438,7 @@ func (a *active) decideFences(plan *decide.Plan, now time.Time) {
 		a.guard(plan, func() { plan.Fence(id) })
 	}
 	next = earliest(earliest(next, a.rebalanceAt), a.pollOverdue(plan.Image(), now))
-	if next.IsZero() {
-		a.timer.Stop()
-	} else {
-		a.timer.Reset(max(next.Sub(now), time.Millisecond))
-	}
+	a.timer.Reset(max(earliest(next, a.sessions.listenBy()).Sub(now), time.Millisecond))
 }
 
 // decideBalance elects preferred leaders if the check is due, and reports whether it was due.

@@ -23,11 +23,15 @@ import (
 //   - A controller that may have a successor extends no session on a node (raftnode.Node.HasLease).
 //   - Sessions are not persisted. A new active controller gives every node a full timeout, so a
 //     controller election never expires a session.
+//   - Only time in which the controller was listening counts, so its own pause expires no session
+//     either (see listen).
 //
 // The type does no I/O and reads no clock: callers pass in the time.
 type sessions struct {
 	timeout time.Duration
 	nodes   map[int32]*session
+	// listenedAt is the time of the last call of listen.
+	listenedAt time.Time
 }
 
 type session struct {
@@ -56,11 +60,26 @@ type session struct {
 }
 
 func newSessions(timeout time.Duration, image *metadata.Image, now time.Time) *sessions {
-	s := &sessions{timeout: timeout, nodes: map[int32]*session{}}
+	s := &sessions{timeout: timeout, nodes: map[int32]*session{}, listenedAt: now}
 	for id, broker := range image.Brokers {
 		s.nodes[id] = &session{epoch: broker.Epoch, deadline: now.Add(timeout), version: -1}
 	}
 	return s
+}
+
+// listenBy returns when listen must be called next.
+func (s *sessions) listenBy() time.Time { return s.listenedAt.Add(s.timeout / 4) }
+
+// listen records that the controller is processing heartbeats. If the call is late, the controller was
+// paused or blocked, and every session is extended by the delay. Restarting the timeouts instead would
+// keep a controller that is often late from ever fencing a node.
+func (s *sessions) listen(now time.Time) {
+	if late := now.Sub(s.listenBy()); late > 0 {
+		for _, known := range s.nodes {
+			known.deadline = earliest(known.deadline.Add(late), now.Add(s.timeout))
+		}
+	}
+	s.listenedAt = now
 }
 
 // touch records a heartbeat and extends the node's session. version is the node's metadata version,
