@@ -9,7 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/base/testutil"
+	"odradek/broker/config"
 )
 
 // acksOneWriter writes numbered records to the first partition of topic t, with acks=1.
@@ -99,4 +103,66 @@ func TestIsolatedLeaderDoesNotTakeTheLeaseItself(t *testing.T) {
 			}
 		}
 	})
+}
+
+// delayFetches keeps the followers of node 1 behind it until ctx is done.
+func (c *firewalledCluster) delayFetches(ctx context.Context) {
+	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		c.mu.Lock()
+		for _, conn := range c.conns {
+			if conn.RemoteAddr().String() == "node1:9092" {
+				conn.delay.Store(int64(200 * time.Millisecond))
+			}
+		}
+		c.mu.Unlock()
+	}
+}
+
+func TestPlannedChangeOfLeaderKeepsRecordsWithAcksOne(t *testing.T) {
+	for name, test := range map[string]struct {
+		settings []config.Property
+		change   func(t *testing.T, c *firewalledCluster, admin *kadm.Client)
+	}{
+		"clean stop": {change: func(t *testing.T, c *firewalledCluster, _ *kadm.Client) {
+			testutil.Must(t, c.brokers[1].Shutdown(t.Context()))
+		}},
+		"preferred election": {change: func(t *testing.T, c *firewalledCluster, admin *kadm.Client) {
+			move(t.Context(), t, admin, []int32{2, 1, 3})
+			results, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}})
+			testutil.Must(t, err)
+			testutil.Must(t, results["t"][0].Err)
+		}},
+		"leader balance": {
+			settings: []config.Property{{Key: "leader.imbalance.check.interval.seconds", Value: "5"}},
+			change: func(t *testing.T, _ *firewalledCluster, admin *kadm.Client) {
+				move(t.Context(), t, admin, []int32{2, 1, 3})
+			},
+		},
+		"reassignment": {change: func(t *testing.T, _ *firewalledCluster, admin *kadm.Client) {
+			move(t.Context(), t, admin, []int32{2, 3})
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, test.settings, func(t *testing.T, c *firewalledCluster) {
+				client := c.client()
+				create(t.Context(), t, client, "t", []int32{1, 2, 3})
+				w := c.startAcksOneWriter()
+				defer w.stop()
+				go c.delayFetches(t.Context())
+				time.Sleep(3100 * time.Millisecond)
+				test.change(t, c, kadm.NewClient(client))
+				time.Sleep(8 * time.Second)
+				w.stop()
+				if p := c.brokers[2].controller.Image().Topic("t").Partition(0); p.Leader != 2 || w.count() < 200 {
+					t.Errorf("got %+v and %d acknowledged records, want leader 2 and at least 200", p, w.count())
+				}
+				copies := c.copiesInTopic()
+				for _, value := range w.acknowledged {
+					if copies[value] == 0 {
+						t.Errorf("record %s was acknowledged, and is lost", value)
+					}
+				}
+			})
+		})
+	}
 }

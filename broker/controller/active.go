@@ -72,6 +72,7 @@ type active struct {
 	balancer    *balancer
 	members     *membership
 	demotions   demotions
+	handovers   handovers
 
 	tokensChecked           time.Time // time of the last scan for expired delegation tokens
 	keptChecked             time.Time // time of the last scan for expired deleted topics
@@ -96,6 +97,7 @@ func newActive(ctx context.Context, c *Controller) *active {
 		damaged: reportedReplicas{},
 
 		verified:   reportedReplicas{},
+		handovers:  handovers{awaitedAt: map[int32]time.Time{}},
 		reportedAt: map[replicaReport]time.Time{},
 	}
 }
@@ -114,6 +116,7 @@ func (a *active) run() {
 	defer a.timer.Stop()
 	defer close(a.stopped)
 	defer a.queue.close()
+	defer a.handovers.rejectElections()
 	if !a.catchUp() {
 		return
 	}
@@ -153,9 +156,11 @@ func (a *active) run() {
 
 // takeRequests removes the next batch of requests from the queue. It filters out, and handles
 // itself, requests from nodes with diverged metadata and requests to remove this node from the
-// voters.
+// voters. It holds back elections that wait for a handover.
 func (a *active) takeRequests() []*pending {
-	return slices.DeleteFunc(a.queue.take(requestsPerBatchMax), func(p *pending) bool { return a.rejectIfDiverged(p) || a.handOverIfRemoved(p) })
+	return slices.DeleteFunc(append(a.handovers.takeElections(), a.queue.take(requestsPerBatchMax)...), func(p *pending) bool {
+		return a.rejectIfDiverged(p) || a.handOverIfRemoved(p) || a.holdIfHandingOver(p)
+	})
 }
 
 // catchUp waits until the image includes everything that earlier leaders committed. No decision may
@@ -230,6 +235,7 @@ func (a *active) processBatch(batch []*pending) {
 			return
 		}
 		a.pendingFences, a.branched = nil, a.branched || changes
+		a.handovers.await(plan, now)
 		for _, change := range plan.Changes() {
 			change.Log(a.c.cfg.Logger)
 		}
@@ -256,6 +262,9 @@ func (a *active) processBatch(batch []*pending) {
 				p.done(nil, 0, errRejectedDecision)
 			} else {
 				a.attachVerdicts(responses[i])
+				if resp, ok := responses[i].(*kmsg.BrokerHeartbeatResponse); ok && resp.ErrorCode == 0 {
+					a.settleLease(p.req.(*kmsg.BrokerHeartbeatRequest).BrokerID, resp, now)
+				}
 				a.respond(p, responses[i], version)
 			}
 		}
@@ -417,8 +426,9 @@ func (a *active) recordHeartbeats(batch []*pending, responses []kmsg.Response, n
 			if a.sessions.touch(req.BrokerID, req.BrokerEpoch, req.CurrentMetadataOffset, newest, p.conn, now) {
 				a.members.trigger()
 			}
-			a.sessions.nodes[req.BrokerID].full = reportsFullDisk(req)
-			a.sessions.nodes[req.BrokerID].health = health.Attached[health.Report](&req.UnknownTags)
+			s := a.sessions.nodes[req.BrokerID]
+			s.full, s.health = reportsFullDisk(req), health.Attached[health.Report](&req.UnknownTags)
+			s.tails = decide.TailsOf(s.health.Handover)
 		}
 	}
 	a.c.logViolation(a.sessions.checkHeartbeats(batch, responses, now))
@@ -441,14 +451,19 @@ func (a *active) decideFences(plan *decide.Plan, now time.Time) {
 	a.timer.Reset(max(earliest(next, a.sessions.listenBy()).Sub(now), time.Millisecond))
 }
 
-// decideBalance elects preferred leaders if the check is due, and reports whether it was due.
+// decideBalance elects preferred leaders if the check is due, and reports whether it is complete.
 func (a *active) decideBalance(plan *decide.Plan, now time.Time) bool {
 	if a.rebalanceAt.IsZero() || now.Before(a.rebalanceAt) {
 		return false
 	}
+	awaited := len(plan.AwaitedHandovers())
 	if moved := plan.Rebalance(); moved > 0 {
 		aging.LeaderRebalance.Reached()
 		a.c.cfg.Logger.Info("preferred leaders elected", "partitions", moved)
+	}
+	if len(plan.AwaitedHandovers()) > awaited {
+		a.rebalanceAt = now.Add(health.ReviewInterval)
+		return false
 	}
 	return true
 }
@@ -560,7 +575,7 @@ func (a *active) newPlan(image *metadata.Image, now time.Time) *decide.Plan {
 		Running: func(broker *metadata.Broker) bool { return a.running(broker, now) },
 		Logs:    a.logs.at(image, now), RecoveryTimeout: cfg.LeaderRecoveryTimeout, UncleanRecoveryTimeout: cfg.UncleanRecoveryTimeout,
 		EmptyLeaderElection: cfg.EmptyLeaderElection,
-		Verified:            a.verified.at(now), Now: now,
+		Verified:            a.verified.at(now), Tails: a.tailsOf, Now: now,
 	}, a.c.random)
 }
 

@@ -1,11 +1,15 @@
 package controller
 
 import (
+	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
+	"odradek/broker/controller/decide"
 	"odradek/broker/protocol/health"
 )
 
@@ -18,6 +22,10 @@ type lease struct {
 	// asked is set by each call of Lease, and cleared by the next heartbeat, which updates askedAt.
 	asked   atomic.Bool
 	askedAt time.Time
+	// heldSince is when the heartbeat was sent whose response made the state Held.
+	heldSince atomic.Pointer[time.Time]
+	// used is set by the first call of Lease, and leaving by a controlled shutdown.
+	used, leaving atomic.Bool
 }
 
 func (l *lease) is(state health.Lease) bool { return l.state.Load() == int32(state) }
@@ -29,13 +37,23 @@ func (c *Controller) Lease() health.Lease {
 	if !l.asked.Load() && !l.asked.Swap(true) && l.is(health.NoLease) {
 		c.health.changed.Send()
 	}
+	if !l.used.Load() {
+		l.used.Store(true)
+	}
+	if l.leaving.Load() {
+		return health.NoLease
+	}
 	if !c.InSession() {
 		if c.cfg.Orphaned() {
 			return health.Held // Any controller has ended its session by now, as Kafka's would have.
 		}
 		return health.NoLease
 	}
-	return health.Lease(l.state.Load())
+	state := health.Lease(l.state.Load())
+	if state == health.Held && c.UpToDate().Before(*l.heldSince.Load()) {
+		return health.NoLease // Partitions may have moved while the lease was not held.
+	}
+	return state
 }
 
 // claimLease returns whether the next heartbeat requests the lease, and what it reports if that is ending.
@@ -48,7 +66,7 @@ func (c *Controller) claimLease() (leased bool, handover *health.Handover) {
 	if l.askedAt.IsZero() {
 		return false, nil
 	}
-	if l.is(health.Ending) {
+	if l.is(health.Ending) || l.leaving.Load() {
 		handover = &health.Handover{Tails: c.cfg.Tails()}
 	}
 	if time.Since(l.askedAt) < leaseIdleMax {
@@ -61,11 +79,38 @@ func (c *Controller) claimLease() (leased bool, handover *health.Handover) {
 	return !l.askedAt.IsZero(), handover
 }
 
-// leaseGranted is called with the response to a heartbeat that has requested the lease.
-func (c *Controller) leaseGranted(resp *kmsg.BrokerHeartbeatResponse) {
-	state := health.Held
-	if health.Attached[health.Verdicts](&resp.UnknownTags).Of(c.cfg.NodeID).Demoted {
-		state = health.Ending
+// updateLease applies the response to an accepted heartbeat.
+func (c *Controller) updateLease(resp *kmsg.BrokerHeartbeatResponse, sentAt time.Time) {
+	switch l := &c.lease; {
+	case l.askedAt.IsZero(): // The heartbeat has not requested the lease.
+	case decide.EndsLease(resp, c.cfg.NodeID):
+		if l.state.Swap(int32(health.Ending)) != int32(health.Ending) {
+			c.health.changed.Send() // The controller is waiting for the tails.
+		}
+	case !l.is(health.Held):
+		l.heldSince.Store(&sentAt)
+		l.state.Store(int32(health.Held))
 	}
-	c.lease.state.Store(int32(state))
+}
+
+// giveUpLease permanently stops acknowledging alone, and waits until the in-sync replicas have all
+// tails. It does not wait for long: a follower may be stuck, and the controller prefers the others.
+func (c *Controller) giveUpLease(ctx context.Context) {
+	c.lease.leaving.Store(true)
+	ctx, cancel := context.WithTimeout(ctx, health.Patience(c.cfg.SessionTimeout))
+	defer cancel()
+	for c.lease.used.Load() && slices.ContainsFunc(c.cfg.Tails(), c.isBeingCopied) {
+		if !pause.For(ctx, shutdownPoll) {
+			c.cfg.Logger.Warn("stopping before all in-sync replicas have the records that were acknowledged with acks=1")
+			return
+		}
+	}
+}
+
+// isBeingCopied reports whether an in-sync follower lacks a tail.
+func (c *Controller) isBeingCopied(tail health.Tail) bool {
+	partition := c.Image().Topic(tail.Topic).Partition(tail.Index)
+	return partition != nil && slices.ContainsFunc(partition.ISR, func(node int32) bool {
+		return node != c.cfg.NodeID && !slices.Contains(tail.CopiedBy, node)
+	})
 }

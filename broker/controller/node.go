@@ -184,7 +184,7 @@ func (c *Controller) marks() (marks []string) {
 		marks = append(marks, metadata.StoreMark(c.cfg.StoreURL), metadata.ConfirmsTier)
 	}
 	if c.cfg.Logs != nil {
-		marks = append(marks, metadata.ReportsLogs, metadata.VerifiesLastCopy)
+		marks = append(marks, metadata.ReportsLogs, metadata.VerifiesLastCopy, metadata.HandsOver)
 	}
 	if c.cfg.RedirectsReads {
 		marks = append(marks, metadata.RedirectsReads)
@@ -275,6 +275,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 			return true
 		}
 		c.health.record(resp, version)
+		c.updateLease(resp, sentAt)
 		c.catchUp(ctx, sentAt, version)
 		session := sessionTimeoutOf(resp, c.cfg.SessionTimeout)
 		pause, expiry := min(c.cfg.HeartbeatInterval, session/2), sentAt.Add(session)
@@ -404,9 +405,6 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 		return nil, 0, err
 	}
 	resp := reply.(*kmsg.BrokerHeartbeatResponse)
-	if resp.ErrorCode == 0 && leased {
-		c.leaseGranted(resp)
-	}
 	if resp.ErrorCode == 0 && c.isRegisteredIn(image) {
 		c.rejoin.finish(history.floor)
 	}

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,6 +14,8 @@ type pending struct {
 	req  kmsg.Request
 	conn *serverConn // nil for a local request
 	done func(resp kmsg.Response, version uint64, err error)
+	// heldSince is when the active controller first considered an election (see handovers).
+	heldSince time.Time
 }
 
 // queue holds the requests that wait for the active controller. No request is lost: even if put

@@ -3,6 +3,7 @@ package controller
 import (
 	"time"
 
+	"odradek/broker/controller/decide"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/health"
 )
@@ -45,6 +46,7 @@ type session struct {
 	// full means that the disk with the node's metadata log is full.
 	full   bool
 	health health.Report
+	tails  decide.Tails // of health.Handover
 	// contested means that another process with the same directory ID has tried to register since the
 	// last heartbeat.
 	contested bool

@@ -36,6 +36,7 @@ var (
 //
 // It returns ctx.Err(), ErrClosed, or an error if the node is not registered or there is no quorum.
 func (c *Controller) Shutdown(ctx context.Context) error {
+	c.giveUpLease(ctx)
 	c.stopSession()
 	if c.BrokerEpoch() < 0 {
 		return errNotRegistered // it leads nothing, and may never reach a controller

@@ -56,6 +56,8 @@ const (
 	// AcksAlone marks a broker that may have acknowledged records which no other replica has. The controller
 	// adds and removes it as the broker's heartbeats request.
 	AcksAlone = "node/acks-alone"
+	// HandsOver marks a broker that hands over such records on request, and not only when it is demoted.
+	HandsOver = "node/hands-over"
 	// UnverifiedLogs marks a broker that did not stop cleanly. Its data directories can't be
 	// distinguished from a backup that was taken while it ran.
 	UnverifiedLogs = "node/unverified-logs"

@@ -11,6 +11,7 @@ import (
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/health"
 )
 
 // Extensions to Kafka's BrokerRegistration request.
@@ -243,7 +244,7 @@ func (p *Plan) Heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeat
 		resp.ShouldShutdown = true
 	case req.WantShutdown:
 		p.setState(broker, false, true)
-		p.leave(broker.ID, departure{})
+		p.leave(broker.ID, departure{tails: TailsOf(health.Attached[health.Report](&req.UnknownTags).Handover)})
 	case req.WantFence && !broker.Fenced:
 		p.Fence(broker.ID)
 	case !req.WantFence && broker.Fenced && resp.IsCaughtUp:
@@ -324,6 +325,8 @@ type departure struct {
 	// fenced is set if the node keeps its registration. A partition that it fails to leave may be
 	// unavailable, but loses nothing.
 	fenced bool
+	// tails is set if the node has handed over. Its heirs are preferred as the new leaders.
+	tails Tails
 }
 
 // leave removes a node from all ISRs, and from the ELRs if it may have lost data. It elects new
@@ -339,6 +342,12 @@ func (p *Plan) leave(id int32, how departure) {
 			how, c := how, p.change(topic, partition)
 			how.lostDisk = how.lostDisk && !how.surviving.has(topic, index)
 			c.targetISR = slices.DeleteFunc(slices.Clone(partition.ISR), func(n int32) bool { return n == id })
+			if partition.Leader == id {
+				candidates := nodeSet(c.targetISR).minus(partition.Removing).where(c.acceptable)
+				if heirs := how.tails.heirs(tailKey{topic.Name, int32(index)}, candidates); len(heirs) > 0 && len(heirs) < len(candidates) {
+					c.acceptable = heirs.has
+				}
+			}
 			if how.lostData {
 				c.lostData = []int32{id}
 			}

@@ -59,7 +59,7 @@ func (p *Plan) demotion(d Diagnosis, v *health.Verdict, topic *metadata.Topic, i
 	needed, others := min(int(settings.MinInsyncReplicas), len(partition.Replicas)), nodeSet(partition.ISR).where(healthy.has)
 	heirs := healthy
 	if leads && p.Image().Brokers[v.Node].Is(metadata.AcksAlone) {
-		heirs, isNew = d.heirs(v.Node, tailKey{topic.Name, index}, healthy), slices.Contains(d.newHandovers, v.Node)
+		heirs, isNew = d.handovers[v.Node].heirs(tailKey{topic.Name, index}, healthy), slices.Contains(d.newHandovers, v.Node)
 	}
 	// A leader that no follower reaches may already have evicted them all. They are still eligible.
 	evicted := len(partition.ISR) == 1 && isNew && p.hasEligible(topic, partition, heirs.has)

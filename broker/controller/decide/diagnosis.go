@@ -29,9 +29,9 @@ type Diagnosis struct {
 	// living lists the brokers that count, and cuts holds the failed links between them.
 	living nodeSet
 	cuts   cuts
-	// handovers holds the tails of the brokers whose lease is ending, and newHandovers lists those that
+	// handovers holds the tails of the demoted brokers that hand over, and newHandovers lists those that
 	// reported them for the first time in the last step.
-	handovers    map[int32]tails
+	handovers    map[int32]Tails
 	newHandovers []int32
 }
 
@@ -46,7 +46,7 @@ type Diagnosis struct {
 //     before. A restart ends it immediately.
 func (d Diagnosis) Next(e Evidence) Diagnosis {
 	living := e.living()
-	next := Diagnosis{sickSince: map[int32]time.Time{}, wellSince: map[int32]time.Time{}, handovers: map[int32]tails{}, living: living, cuts: e.cutsAmong(living)}
+	next := Diagnosis{sickSince: map[int32]time.Time{}, wellSince: map[int32]time.Time{}, handovers: map[int32]Tails{}, living: living, cuts: e.cutsAmong(living)}
 	symptoms, demoted := e.symptoms(living, next.cuts, d.Verdicts), nodeSet(d.Verdicts.Demoted())
 	crowded := most(living.where(func(node int32) bool { return symptoms[node].reason != "" || demoted.has(node) }), living)
 	since := func(times map[int32]time.Time, node int32) time.Time {
@@ -92,8 +92,8 @@ func (d Diagnosis) Next(e Evidence) Diagnosis {
 		if v.Reason != "" || v.Demotions > 0 {
 			next.Verdicts = append(next.Verdicts, v)
 		}
-		if handover := e.Heartbeats[node].Handover; handover != nil {
-			next.handovers[node] = tailsOf(handover)
+		if handover := e.Heartbeats[node].Handover; handover != nil && v.Demoted {
+			next.handovers[node] = TailsOf(handover)
 			if d.handovers[node] == nil {
 				next.newHandovers = append(next.newHandovers, node)
 			}

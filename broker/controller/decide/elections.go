@@ -66,6 +66,10 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 		if partition.Leader == partition.Replicas[0] {
 			return failf(kerr.ElectionNotNeeded, "%s-%d is led by its preferred leader %d", name, index, partition.Leader)
 		}
+		if p.postponesPreferred(topic, index) {
+			return failf(kerr.PreferredLeaderNotAvailable, "Preferred leader %d of %s-%d may lack records that leader %d has acknowledged with acks=1; try again",
+				partition.Replicas[0], name, index, partition.Leader)
+		}
 	} else {
 		c.election, c.requested = electUnclean, true
 		if partition.Leader != metadata.NoLeader {
@@ -85,7 +89,7 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 }
 
 // Rebalance moves leaderships back to the preferred leaders that are able to lead, and returns how
-// many it moved.
+// many it moved. It leaves those that wait for a handover.
 func (p *Plan) Rebalance() int {
 	defer p.expect(effect.rebalanced)()
 	moved := 0
@@ -93,6 +97,9 @@ func (p *Plan) Rebalance() int {
 		for index, partition := range topic.Partitions {
 			preferred := partition.Replicas[0]
 			if partition.Leader == preferred || !slices.Contains(partition.ISR, preferred) || !p.Image().Active(preferred) || p.full(topic, partition)(preferred) {
+				continue
+			}
+			if p.postponesPreferred(topic, int32(index)) {
 				continue
 			}
 			c := p.change(topic, partition)

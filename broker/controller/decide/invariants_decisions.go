@@ -74,6 +74,11 @@ func (e effect) canLead(c partitionEffect, node int32) bool {
 	return slices.Contains(c.old.ISR, node) && e.before.Active(node) && (e.settings.Full == nil || !e.settings.Full(node, c.topic.ID, c.index))
 }
 
+// canPrefer reports whether a preferred election must succeed.
+func (e effect) canPrefer(c partitionEffect) bool {
+	return e.canLead(c, c.old.Replicas[0]) && !e.settings.awaitsHandover(e.before, c.topic, c.index, c.old.Replicas[:1])
+}
+
 // keepsOthersInSync reports whether all ISR members but node are still in the ISR, unless they are
 // no longer replicas or were not active.
 func (e effect) keepsOthersInSync(c partitionEffect, node int32) bool {
@@ -92,8 +97,8 @@ func departed(node int32) func(effect) string {
 // rebalanced is the postcondition of Plan.Rebalance.
 func (e effect) rebalanced() string {
 	return e.everyPartition("the leader balance", func(c partitionEffect) bool {
-		if preferred := c.old.Replicas[0]; e.canLead(c, preferred) {
-			return c.next.Leader == preferred || c.old.Reassigning()
+		if e.canPrefer(c) {
+			return c.next.Leader == c.old.Replicas[0] || c.old.Reassigning()
 		}
 		return c.unchanged()
 	})

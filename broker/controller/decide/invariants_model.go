@@ -101,6 +101,9 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 			m.held = m.held.minus(nodeSet(old.Adding).minus(old.ISR).minus(old.ELR))
 		}
 	}
+	if c.awaitsHandover {
+		m.held = slices.Concat(m.held, nodeSet{old.Leader})
+	}
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))
 
 	active := nodeSet(old.Replicas).where(image.Active)

@@ -215,7 +215,7 @@ func (e effect) elections(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeaders
 			return true
 		case times[c.old] == 0 && (req.Topics != nil || !needed):
 			return !listed && c.unchanged()
-		case req.ElectionType == electionPreferred && e.canLead(c, preferred) && !c.old.Reassigning() && c.next.Leader != preferred:
+		case req.ElectionType == electionPreferred && e.canPrefer(c) && !c.old.Reassigning() && c.next.Leader != preferred:
 			return false
 		}
 		return listed && (code == kerr.ElectionNotNeeded.Code) != needed && (code != 0) == c.unchanged()

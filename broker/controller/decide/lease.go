@@ -3,16 +3,26 @@ package decide
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/health"
 )
 
 // Kafka replaces a running leader only when its session expires, so until then it loses no record that the
 // leader has acknowledged alone. A broker that does that therefore needs a lease, which is the mark
-// metadata.AcksAlone. It is not fenced early, and a demotion waits until it has handed over.
+// metadata.AcksAlone. It is not fenced early, and is replaced only once it has handed over: it stops
+// acknowledging alone, and reports which followers have its tails. That applies to a demotion, a preferred
+// election and a reassignment. A node that stops starts the handover itself.
 
-// AcksAloneTag is an empty tagged field of BrokerHeartbeat. It requests or keeps the lease.
+// AcksAloneTag is an empty tagged field of BrokerHeartbeat. In a request, it requests or keeps the lease.
+// In a response, it requests a handover.
 const AcksAloneTag = 1<<20 + 6
+
+// EndsLease reports whether the response to a node's heartbeat makes it hand over.
+func EndsLease(resp *kmsg.BrokerHeartbeatResponse, node int32) bool {
+	return hasTag(&resp.UnknownTags, AcksAloneTag) || health.Attached[health.Verdicts](&resp.UnknownTags).Of(node).Demoted
+}
 
 // markAcksAlone grants or ends a broker's lease, and returns its resulting registration.
 func (p *Plan) markAcksAlone(broker *metadata.Broker, wanted bool) *metadata.Broker {
@@ -40,34 +50,64 @@ func changesOnlyLease(old, next *metadata.Broker) bool {
 		old.Fenced == next.Fenced && old.ShuttingDown == next.ShuttingDown && slices.Equal(withoutLease(old), withoutLease(next))
 }
 
-// tails maps a leader's partitions that have a tail to the followers that have copied it.
-type tails map[tailKey]nodeSet
+// Tails maps a leader's partitions that have a tail to the followers that have copied it. It is nil if
+// the leader is not handing over.
+type Tails map[tailKey]nodeSet
 
 type tailKey struct {
 	topic string
 	index int32
 }
 
-func tailsOf(handover *health.Handover) tails {
-	t := tails{}
+// TailsOf indexes a handover, which may be nil.
+func TailsOf(handover *health.Handover) Tails {
+	if handover == nil {
+		return nil
+	}
+	t := Tails{}
 	for _, tail := range handover.Tails {
 		t[tailKey{tail.Topic, tail.Index}] = tail.CopiedBy
 	}
 	return t
 }
 
-// heirs returns the candidates that may replace a demoted leader with a lease. Those have every record that
-// it has acknowledged. If none has, the partition waits as in Kafka, even for as long as the fault lasts.
-func (d Diagnosis) heirs(leader int32, key tailKey, candidates nodeSet) nodeSet {
-	reported, handsOver := d.handovers[leader]
-	if !handsOver {
+// heirs returns the candidates that may replace a leader with a lease. Those have every record that it
+// has acknowledged. If none has, the partition waits as in Kafka, even for as long as a fault lasts.
+func (t Tails) heirs(key tailKey, candidates nodeSet) nodeSet {
+	if t == nil {
 		return nil
 	}
-	if copiedBy, hasTail := reported[key]; hasTail {
+	if copiedBy, hasTail := t[key]; hasTail {
 		return candidates.where(copiedBy.has)
 	}
 	return candidates
 }
+
+// awaitsHandover reports whether a planned change must keep a partition's leader, because one of the
+// possible successors may lack records that it has acknowledged.
+func (s *Settings) awaitsHandover(image *metadata.Image, topic *metadata.Topic, index int32, successors nodeSet) bool {
+	leader := image.Brokers[topic.Partition(index).Leader]
+	if leader == nil || !image.Active(leader.ID) || !leader.Is(metadata.AcksAlone) || !leader.Is(metadata.HandsOver) {
+		return false
+	}
+	return s.Tails == nil || len(s.Tails(leader.ID).heirs(tailKey{topic.Name, index}, successors)) < len(successors)
+}
+
+// postponesPreferred reports whether the election of a partition's preferred leader waits for a
+// handover, and notes that for AwaitedHandovers.
+func (p *Plan) postponesPreferred(topic *metadata.Topic, index int32) bool {
+	partition := topic.Partition(index)
+	preferred := nodeSet(partition.Replicas[:1]).where(nodeSet(partition.ISR).has).where(p.Image().Active)
+	waits := len(preferred) > 0 && p.settings.awaitsHandover(p.Image(), topic, index, preferred)
+	if waits {
+		p.awaited = append(p.awaited, partition.Leader)
+	}
+	return waits
+}
+
+// AwaitedHandovers returns the leader of each partition whose planned change the plan has left out,
+// because that leader has not handed over.
+func (p *Plan) AwaitedHandovers() []int32 { return p.awaited }
 
 // isUncopied reports whether a demoted leader has reported a tail that no healthy follower has.
 func (d Diagnosis) isUncopied(leader int32, key tailKey) bool {

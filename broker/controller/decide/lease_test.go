@@ -92,3 +92,55 @@ func TestDemotedLeaderOutlastsTheLossOfAFollower(t *testing.T) {
 		t.Errorf("got %s, want leader 1 until it has handed over", describe(got))
 	}
 }
+
+func TestPlannedChangeWaitsUntilTheSuccessorHasTheTail(t *testing.T) {
+	tail := func(copiedBy ...int32) Tails { return Tails{{"t", 0}: copiedBy} }
+	changes := map[string]func(p *Plan){
+		"leader balance": func(p *Plan) { p.Rebalance() },
+		"election":       func(p *Plan) { p.ElectLeaders(kmsg.NewPtrElectLeadersRequest()) },
+		"reassignment": func(p *Plan) {
+			p.reassign("t", 0, []int32{2}, true)
+			p.assignOne(2, p.Image().Topic("t").ID, 0, VerifiedDirectory)
+		},
+	}
+	for name, c := range map[string]struct {
+		tails           Tails
+		previous, waits bool
+	}{
+		"still acknowledges alone": {waits: true},
+		"another follower has it":  {tails: tail(3), waits: true},
+		"the successor has it":     {tails: tail(2)},
+		"no tail":                  {tails: Tails{}},
+		"release 0.8.0":            {previous: true},
+	} {
+		for kind, change := range changes {
+			w := newReviewedWorld(t, 3)
+			w.createOn(t, "t", 1, 2, 3)
+			w.decide(t, func(p *Plan) { p.reassign("t", 0, []int32{2, 1, 3}, false) })
+			w.claim(t, 1, true)
+			if leader := w.image.Brokers[1]; !c.previous {
+				leader.Features = append(leader.Features, metadata.FeatureRange{Name: metadata.HandsOver})
+			}
+			w.settings.Tails = func(int32) Tails { return c.tails }
+			var awaited []int32
+			w.decide(t, func(p *Plan) { change(p); awaited = p.AwaitedHandovers() })
+			if got := w.image.Topic("t").Partition(0); (got.Leader == 1) != c.waits || (len(awaited) > 0) != c.waits {
+				t.Errorf("%s, %s: got %s, waiting for %v; want a wait for node 1: %t", kind, name, describe(got), awaited, c.waits)
+			}
+		}
+	}
+}
+
+func TestStoppingLeaderIsReplacedByAFollowerThatHasItsTail(t *testing.T) {
+	for want, copiedBy := range map[int32][]int32{3: {3}, 2: nil} {
+		w := newReviewedWorld(t, 3)
+		w.createOn(t, "t", 1, 2, 3)
+		req := kmsg.NewPtrBrokerHeartbeatRequest()
+		req.BrokerID, req.BrokerEpoch, req.WantShutdown = 1, w.image.Brokers[1].Epoch, true
+		health.Report{Handover: &health.Handover{Tails: []health.Tail{{Topic: "t", CopiedBy: copiedBy}}}}.Attach(&req.UnknownTags)
+		w.decide(t, func(p *Plan) { p.Heartbeat(req) })
+		if got := w.image.Topic("t").Partition(0); got.Leader != want {
+			t.Errorf("copied by %v: got %s, want leader %d", copiedBy, describe(got), want)
+		}
+	}
+}

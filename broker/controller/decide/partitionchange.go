@@ -55,6 +55,7 @@ const (
 //     replicas had acknowledged to a single copy.
 //   - A reassignment removes replicas of a tiered partition only with the leader's consent (see
 //     awaitsConsent), and of any partition only once a remaining one is verified (see verifies).
+//   - A reassignment removes a leader with a lease only once it has handed over (see lease.go).
 //   - The leader epoch also increases for some changes of followers (see endsEpoch).
 type partitionChange struct {
 	old *metadata.Partition
@@ -92,6 +93,8 @@ type partitionChange struct {
 	// It may be nil.
 	verifies func(node int32) bool
 	verified []int32
+	// awaitsHandover keeps a reassignment from removing the leader. It is set by Plan.commit.
+	awaitsHandover bool
 	// endsEpoch starts a new leader epoch even if the leader stays. A follower normally leaves the
 	// ISR within the epoch, because it either keeps its records or returns with a new broker epoch
 	// (KIP-903). There are two exceptions:
@@ -113,6 +116,8 @@ type partitionChange struct {
 	abandonsAbsent bool
 	// risksLoss is set by build if the new leader may lack acknowledged records.
 	risksLoss bool
+	// postponed is set by build if only awaitsHandover has kept a reassignment from completing.
+	postponed bool
 }
 
 // build returns the next state, and reports whether it differs from the current one.
@@ -170,6 +175,10 @@ func (c *partitionChange) finishReassignment() {
 		return
 	}
 	if (c.awaitsConsent || c.awaitsVerification()) && c.mayServeRepair(c.removing) {
+		return
+	}
+	if c.awaitsHandover {
+		c.postponed = true
 		return
 	}
 	sometimes.Reached(sometimes.ReassignmentDecided)
@@ -334,8 +343,14 @@ func (p *Plan) commit(topic *metadata.Topic, index int32, c *partitionChange) (*
 	if len(c.targetISR) == 0 {
 		c.recovery = p.recovery(topic.ID, index, c.old)
 	}
+	if slices.Contains(c.removing, c.old.Leader) && slices.Contains(c.targetISR, c.old.Leader) {
+		c.awaitsHandover = p.settings.awaitsHandover(p.Image(), topic, index, without(c.targetISR, c.removing))
+	}
 	model := p.modelOf(topic, index, c)
 	next, changed := c.build()
+	if c.postponed {
+		p.awaited = append(p.awaited, c.old.Leader)
+	}
 	if !changed {
 		next = *c.old
 	}

@@ -40,6 +40,8 @@ type Settings struct {
 	Full func(node int32, topic metadata.UUID, index int32) bool
 	// Verified reports whether a replica was recently assigned to VerifiedDirectory. It may be nil.
 	Verified func(node int32, topic metadata.UUID, index int32) bool
+	// Tails returns what a node has reported since it stopped acknowledging alone. It may be nil.
+	Tails func(node int32) Tails
 	// InitialLevel is the level of metadata.MetadataVersion for a new cluster. Zero selects the
 	// latest.
 	InitialLevel int16
@@ -70,6 +72,8 @@ type Plan struct {
 	// leftISR holds partitionChange.leftInBatch for each partition's next departure. Any other
 	// change of the partition deletes its entry.
 	leftISR map[metadata.PartitionID][]int32
+	// awaited lists the leader of each partition whose planned change was left out for a handover.
+	awaited []int32
 	// unknownFloor is above the epochs of the logs with an unknown history that the plan has elected.
 	unknownFloor Floor
 	// violation is the first invariant violation in the current call of Guard, or nil.

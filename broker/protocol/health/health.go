@@ -50,11 +50,12 @@ type Lease int32
 const (
 	NoLease Lease = iota
 	Held
-	// Ending means that the broker is demoted. It uses the lease only in partitions that it can't hand over.
+	// Ending means that the broker is demoted, or that a planned change of leader waits for it. It uses the
+	// lease only in partitions that it can't hand over.
 	Ending
 )
 
-// Handover lists a demoted broker's tails. Every in-sync replica of its other partitions has all records
+// Handover lists a broker's tails. Every in-sync replica of its other partitions has all records
 // that the broker has acknowledged, or will acknowledge.
 type Handover struct {
 	Tails []Tail `json:"tails,omitempty"`

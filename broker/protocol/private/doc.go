@@ -36,7 +36,8 @@
 //	0x100000  broker/controller.fullTag, since 0.2.0
 //	          BrokerHeartbeat (nodes only): marks a node whose metadata disk is full
 //	0x100006  broker/controller/decide.AcksAloneTag, since 0.8.0
-//	          BrokerHeartbeat (nodes only): requests the lease for writes with acks=1
+//	          BrokerHeartbeat (nodes only): requests the lease for writes with acks=1; in a
+//	          response, since 0.9.0, requests a handover
 //	10000     broker/controller.sessionTimeoutTag, since 0.2.0
 //	          BrokerHeartbeat (nodes only): the controller's session timeout
 //	10003     broker/controller.formerTag, since 0.5.0
