@@ -227,6 +227,9 @@ func TestPromisesFollowTheDurabilityLimits(t *testing.T) {
 		return f
 	}
 	crash := func(s Selector) Fault { return Fault{At: seconds(6), For: seconds(1), Kind: Crash, Target: s} }
+	stop := func(at float64, s Selector) Fault {
+		return Fault{At: seconds(at), For: seconds(1), Kind: Stop, Target: s}
+	}
 	for _, c := range []struct {
 		name     string
 		insync   string
@@ -236,6 +239,9 @@ func TestPromisesFollowTheDurabilityLimits(t *testing.T) {
 		all, one bool // may be lost
 	}{
 		{"no faults", "1", false, false, nil, false, false},
+		{"a rolling restart", "2", false, false, Schedule{stop(6, Node(1)), stop(18, Node(2))}, false, false},
+		{"stops that overlap", "2", false, false, Schedule{stop(6, Node(1)), stop(8, Node(2))}, false, true},
+		{"a stop of all", "2", false, false, Schedule{stop(6, Everyone)}, false, true},
 		{"crashes of all keep the page cache", "1", false, false, Schedule{crash(Everyone)}, false, true},
 		{"one node's power with min.insync 2", "2", false, false, Schedule{power(Node(1)), power(Node(1))}, false, true},
 		{"one node's power with min.insync 1", "1", false, false, Schedule{power(Node(1))}, true, true},

@@ -54,8 +54,9 @@ import (
 // because that node would discard its copies and fetch them from the others.
 //
 // With unclean.leader.election.enable, any fault may lose records. A record that only the leader
-// acknowledged (acks=1) is lost with the leader, so any fault or reassignment may lose it, unless
-// there is no other replica and the rules above hold. acks=0 guarantees nothing.
+// acknowledged (acks=1) is lost with the leader, so any fault may lose it, unless there is no other
+// replica and the rules above hold. Planned changes of leaders lose none: elections, reassignments and
+// the clean stop of one node. acks=0 guarantees nothing.
 //
 // A reassignment loses nothing that was acknowledged with acks=all, provided that it leaves at
 // least min.insync.replicas replicas. The same holds for node operations, which do not change
@@ -76,7 +77,7 @@ func (p *Plan) Promises() history.Promises {
 		if all {
 			out.MayLoseAcksAll = append(out.MayLoseAcksAll, t.Name)
 		}
-		if all || t.ReplicationFactor > 1 && (len(p.Schedule)+len(p.Reassignments)+len(p.Operations) > 0 || p.Activity != nil) {
+		if all || t.ReplicationFactor > 1 && (!p.Schedule.isPlanned() || len(p.Operations) > 0 || p.Activity != nil) {
 			out.MayLoseAcksOne = append(out.MayLoseAcksOne, t.Name)
 		}
 		if v := p.vanishing(t, p.Schedule.clockAheadMax()); v.Head || v.Compacted {
@@ -113,6 +114,26 @@ func (p *Plan) Promises() history.Promises {
 		out.MayLoseAcksAll = append(out.MayLoseAcksAll, shareTopic)
 	}
 	return out
+}
+
+// harmlessDelay is a delay of links at which no session expires and no handover is abandoned.
+const harmlessDelay = Duration(50 * time.Millisecond)
+
+// isPlanned reports whether the schedule only moves leaderships, delays links a little, and cleanly stops
+// one node at a time. Each stop leaves the previous node the time to return to the ISRs.
+func (s Schedule) isPlanned() bool {
+	for i, f := range s {
+		overlaps := func(g Fault) bool {
+			return g.Kind == Stop && f.At < g.End()+copyingTime && g.At < f.End()+copyingTime
+		}
+		stopsOne := f.Kind == Stop && f.Target.isFixedNode() && f.firingsMax() == 1 && !slices.ContainsFunc(s[:i], overlaps)
+		addsDistance := f.Kind == SlowLink && f.Params.BytesPerSecond == 0 && f.Params.Delay != nil &&
+			f.Params.Delay.Distribution == "constant" && f.Params.Delay.Mean <= harmlessDelay
+		if f.Kind != HandOver && !stopsOne && !addsDistance {
+			return false
+		}
+	}
+	return true
 }
 
 // offsetsTopic stores committed offsets and group metadata. It uses the brokers' default settings.

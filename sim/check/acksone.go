@@ -39,8 +39,8 @@ func (v *View) CheckAcksOne(table *history.Table) {
 	read := valuesRead(table)
 	for i := range table.Sends {
 		s := &table.Sends[i]
-		if s.Acks != history.AcksOne || !s.Acknowledged() || s.Done > int64(f.End().D()+deliveryTime) {
-			continue // After the fault, preferred leaders may return, which can lose records in Kafka too.
+		if s.Acks != history.AcksOne || !s.Acknowledged() {
+			continue
 		}
 		v.Ledger.Examined("needless-loss")
 		p, _ := s.Place()

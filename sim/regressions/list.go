@@ -207,6 +207,12 @@ var Bugs = []Bug{
 		Fixed: "controller: keep a demoted leader whose tail no follower has",
 	},
 	{
+		Name:  "planned-change-loses-acks-1",
+		Seen:  "a rolling restart of a healthy cluster loses records with acks=1",
+		Cause: "only a demotion waited until a follower had the leader's last records",
+		Fixed: "controller: hand over before every planned change of leader",
+	},
+	{
 		Name:  "copy-forgets-former-addresses",
 		Seen:  "a broker of a copied cluster connects to the original's voters",
 		Cause: "it adopted the former addresses of a recovered quorum, which no longer knew those voters",
