@@ -79,6 +79,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		generateAge(&want)
 		generateSmallCache(&want)
 		generateUndo(&want)
+		want.useDefaultSync()
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
 		}
