@@ -103,11 +103,13 @@ func (v *View) lastInSync(p history.Partition) (nodes []int32, since clock.Time)
 }
 
 // AwaitsReport reports whether a leaderless partition has a replica on one of the nodes in left, and
-// has waited for its log report for less than leader.recovery.timeout.ms.
+// has waited for its log report for less than leader.recovery.timeout.ms. The reports are in the active
+// controller's memory, so the wait starts again with a new one.
 func (v *View) AwaitsReport(left []int, now clock.Time) bool {
+	_, term := v.Quorum()
 	return len(left) > 0 && slices.ContainsFunc(v.order, func(p history.Partition) bool {
 		newest := v.partitions[p]
-		return newest.line.Leader < 0 && includesAny(newest.line.Replicas, left) && now.Sub(newest.at) < v.Plan.Cluster.LeaderRecoveryTimeout()
+		return newest.line.Leader < 0 && includesAny(newest.line.Replicas, left) && now.Sub(max(newest.at, v.byTerm[term].at)) < v.Plan.Cluster.LeaderRecoveryTimeout()
 	})
 }
 

@@ -90,4 +90,8 @@ func TestWaitForALogReportIsLimited(t *testing.T) {
 	if early, late, other := v.AwaitsReport([]int{3}, start), v.AwaitsReport([]int{3}, end), v.AwaitsReport([]int{4}, start); !early || late || other {
 		t.Errorf("the wait is allowed at its start: %t, after the timeout: %t, for another node: %t; want only the first", early, late, other)
 	}
+	v.checkTerm(nodeReport{node: "node-2", at: end, line: guest.Line{LeaderEpoch: 99}})
+	if early, late := v.AwaitsReport([]int{3}, end), v.AwaitsReport([]int{3}, end.Add(end.Sub(start))); !early || late {
+		t.Errorf("the wait is allowed at the start of a new controller: %t, and a timeout later: %t; want only the first", early, late)
+	}
 }
