@@ -2,13 +2,16 @@ package console
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/admintest"
 )
 
 type params = map[string]any
@@ -137,13 +140,22 @@ func TestMoveToFewerReplicasWarns(t *testing.T) {
 }
 
 func TestMoveIsListed(t *testing.T) {
-	cluster := brokertest.Start(t, brokertest.Nodes(4), brokertest.Topic("orders", 1))
+	cluster := brokertest.Start(t, brokertest.Nodes(3))
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()[0]))
+	testutil.Must(t, err)
+	defer client.Close()
+	testutil.Must(t, admintest.CreateTopic(t.Context(), client, admintest.AssignedTopic("orders", [][]int32{{1}})))
+	testutil.Must(t, cluster.Node(3).Shutdown()) // so that the move can't complete
+	var move kadm.AlterPartitionAssignmentsReq
+	move.Assign("orders", 0, []int32{1, 3})
+	testutil.Eventually(t, "an active controller to accept the move", func() bool {
+		responses, err := kadm.NewClient(client).AlterPartitionAssignments(t.Context(), move)
+		return err == nil && responses.Error() == nil
+	})
 	b := serve(t, Options{Cluster: fakeCluster{cluster, true}})()
 	b.call("POST", "login", struct{}{}, nil)
-	cluster.Inject(brokertest.Fault{Key: kmsg.AlterPartition, Delay: time.Hour}) // so that the new replica never joins the ISR
-	b.confirm(params{"kind": "move partition", "topic": "orders", "replicas": []int{1, 2, 3, 4}})
 	var moves list[moveRow]
-	if b.call("GET", "moves", nil, &moves); moves.Total != 1 || len(moves.Rows[0].Adding) != 1 {
-		t.Errorf("got the moves %+v, want one that adds a replica", moves)
+	if b.call("GET", "moves", nil, &moves); moves.Total != 1 || !slices.Equal(moves.Rows[0].Adding, []int32{3}) {
+		t.Fatalf("got the moves %+v, want one that adds node 3", moves)
 	}
 }
