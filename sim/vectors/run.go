@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -268,7 +269,14 @@ func (p *player) send(version int16, req kmsg.Request) {
 	if err := p.client.send(req); err != nil {
 		p.err = err
 	}
+	if produce, ok := req.(*kmsg.ProduceRequest); ok && produce.Acks == 0 {
+		time.Sleep(syncWait)
+	}
 }
+
+// syncWait follows a produce request with acks=0. The reference does not sync a single replica, whereas
+// odradek shows the records only once it has, and no response marks that moment.
+const syncWait = 100 * time.Millisecond
 
 // connected dials if necessary, and reports whether the script can continue.
 func (p *player) connected() bool {
