@@ -83,7 +83,7 @@ func newDrill(t *testing.T, section string) *drill {
 }
 
 func (d *drill) createOrders(replicas ...int32) {
-	createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("orders", [][]int32{replicas}, "segment.ms=1"))
+	createTopic(d.t, d.bootstrap(), admintest.AssignedTopic("orders", [][]int32{replicas}, "segment.ms=1", fmt.Sprint("min.insync.replicas=", len(replicas)-1)))
 	d.replicas = strings.ReplaceAll(strings.Trim(fmt.Sprint(replicas), "[]"), " ", ",")
 	d.produce(0, 100)
 }
