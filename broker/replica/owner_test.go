@@ -161,6 +161,7 @@ func TestRemovedReplicaWithUnknownTopicIsSetAside(t *testing.T) {
 				c.nodes[1].removeEpochChecksums()
 				c.nodes[1].start()
 				time.Sleep(time.Minute)
+				c.settle() // an attempt to open the log is probing the disk
 				c.nodes[1].wantEntries("data/t-0", "data")
 				if what == "kept" {
 					c.deleteAndKeep(topicID)

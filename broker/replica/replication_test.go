@@ -282,9 +282,10 @@ func TestFollowerAdoptsLeaderLogStart(t *testing.T) {
 		c.create(topicID, 1, 2)
 		c.produce(1, -1, "a", 3).want(t, nil)
 		c.trim(1, 2)
-		c.produce(1, -1, "b", 1).want(t, nil)
+		appended := c.produce(1, -1, "b", 1) // the follower may be in its emptyRoundPause
 		time.Sleep(time.Second)
 		c.settle()
+		appended.want(t, nil)
 		if got := c.partition(2).Log().StartOffset(); got != 2 {
 			t.Errorf("the follower's log starts at %d, want 2", got)
 		}
