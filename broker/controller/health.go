@@ -15,8 +15,9 @@ import (
 
 // Standing is what a node has learned from its last heartbeat.
 type Standing struct {
-	At       time.Time // of the response; zero before the first
-	Version  uint64    // of the active controller's metadata
+	// At is the time of the response, or of a later registration. It is zero before the first.
+	At       time.Time
+	Version  uint64 // of the active controller's metadata
 	Verdicts health.Verdicts
 }
 
@@ -81,6 +82,14 @@ func (h *ownHealth) record(resp *kmsg.BrokerHeartbeatResponse, version uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.standing = Standing{time.Now(), version, health.Attached[health.Verdicts](&resp.UnknownTags)}
+}
+
+// registered records the active controller's response to a registration. The metadata can make a node
+// serve before any heartbeat has a response, and the node must notice if it is cut off from then on.
+func (h *ownHealth) registered() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.standing.At = time.Now()
 }
 
 func (h *ownHealth) hasProblem() bool {

@@ -75,6 +75,7 @@ func (c *Controller) register(ctx context.Context) bool {
 				c.fail(fmt.Errorf("%s: %w", datadir.StateName, err))
 				return false
 			}
+			c.health.registered()
 			c.endReinstatement()
 			c.cfg.Logger.Info("registered", "epoch", registered.BrokerEpoch)
 			return true
