@@ -58,7 +58,7 @@ func (r *run) build() error {
 		TransactionTimeouts: r.answers.TransactionTimeouts(),
 	})
 	r.target.Checks, r.answers.TieredRange, r.answers.PermittedOutage = r.checks, r.checks.TieredRange, r.checks.PermittedOutage
-	r.answers.UnawareOfTier, context.Checks = r.checks.UnawareOfTier, r.checks
+	r.answers.UnawareOfTier, r.answers.ColdDamage, context.Checks = r.checks.UnawareOfTier, r.checks.ColdDamage, r.checks
 	r.view.Plan = &r.plan
 	r.view.Decided, r.view.Mixed = r.checks.Decided, r.options.Older != nil
 	r.view.Damaged = func(node string, at clock.Time, problem string) {

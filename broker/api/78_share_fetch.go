@@ -337,9 +337,6 @@ func (r *shareFetchRun) read(partition Partition, offset int64) (shareRead, *ker
 		batch, after, splitErr := record.Split(rest)
 		// Each delivery of a corrupt batch would count towards its limit, so the batch waits for its repair.
 		corrupt := splitErr == nil && batch.Verify() != nil
-		if v, ok := partition.(readVerifier); ok && corrupt {
-			v.VerifyRead(max(offset, read.last+1), 0)
-		}
 		if corrupt && read.last < 0 {
 			return shareRead{last: -1, logStart: -1}, kerr.KafkaStorageError
 		} else if corrupt || splitErr != nil {
@@ -352,11 +349,6 @@ func (r *shareFetchRun) read(partition Partition, offset int64) (shareRead, *ker
 		read.last, rest = batch.LastOffset(), after
 	}
 	return read, nil
-}
-
-// readVerifier is an optional interface of a Partition that repairs a corrupt batch.
-type readVerifier interface {
-	VerifyRead(offset int64, maxBytes int)
 }
 
 // aborted reports whether a batch belongs to an aborted transaction. Control batches never count as

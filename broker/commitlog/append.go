@@ -238,7 +238,7 @@ func (l *Log) publish(s *segment, set appendSet, cfg *Config, nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.appendedMs = nowMs
-	if s.fresh.observe(s.size, nowMs); s.size == 0 {
+	if s.fresh.observe(s.size, time.Now()); s.size == 0 {
 		s.notedCRC = record.Batch(set.batches).CRC()
 	}
 	if l.audit.stableFrom == noOffset {

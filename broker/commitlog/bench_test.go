@@ -110,7 +110,7 @@ func BenchmarkRead(b *testing.B) {
 				}
 			}
 			if where != "tail" {
-				l.active().fresh = freshness{} // so that reads check headers
+				l.active().fresh = freshness{} // so that reads check the batches
 			}
 			buf := make([]byte, 1<<20)
 			end := l.EndOffset()

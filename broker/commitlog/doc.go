@@ -75,7 +75,8 @@
 // Bytes before the recovery point can still change on the medium. [Log.Scrub] and [Log.Verify] find
 // such damage and record it as ranges, which reads then reject, and [Log.Repair] rewrites a segment
 // with copies that the caller supplies. What Open has trusted is also verified before it is first
-// read (inherited.go), and reads compare the batch headers that they return (headercheck.go).
+// read (inherited.go), and a read checks the batches that it returns, unless they were just written
+// (readcheck.go).
 //
 // A batch is intact if its CRC is valid, its base offset fits between its neighbours, and its
 // leader epoch matches the epoch history. The CRC covers neither of the last two. Damage counts
@@ -100,10 +101,8 @@
 //
 // Detection has these limits:
 //
-//   - Records that change while the node runs are served until the scrub or a client's CRC check
-//     finds them. A changed base offset or leader epoch is not, unless the node's reads exceed the
-//     budget in headercheck.go, or the offset stays within a gap of a segment over 256 KiB.
-//     Searches by timestamp don't verify batches.
+//   - A base offset that changes while the node runs is served until the scrub finds it, if it stays
+//     within a gap of a segment over 256 KiB. Searches by timestamp don't verify batches.
 //   - Two changes after the recovery point of a log that was not closed cleanly are never detected:
 //     of a base offset within a gap that a follower or mirror has copied, and of a leader epoch to
 //     that of a neighbouring batch, except in the last batch (epochnote.go).

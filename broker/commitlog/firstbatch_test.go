@@ -67,7 +67,7 @@ func TestSegmentThatIsOverwrittenWhileOpenIsDamaged(t *testing.T) {
 				must(t, err)
 				_, err = file.WriteAt(foreign[name], 0)
 				must(t, errors.Join(err, file.Close()))
-				time.Sleep(2 * freshMs * time.Millisecond)
+				time.Sleep(freshTime)
 				_, err = l.Read(base, ReadLimits{MaxBytes: 1 << 20, EndOffset: 4})
 				wantErr(t, err, ErrDamaged)
 				if got := l.Damage(); len(got) != 1 || got[0].StartOffset != base || got[0].EndOffset != base+2 {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"odradek/broker/env"
 	"odradek/broker/env/memenv"
@@ -322,23 +321,6 @@ func TestOnlyReplicaKeepsABatchWithADoubtfulEpoch(t *testing.T) {
 		if got.EndOffset() != want {
 			t.Errorf("with AnyEpoch %t, the log ends at %d, want %d", anyEpoch, got.EndOffset(), want)
 		}
-	}
-}
-
-func TestHeaderChecksOmitFreshBatchesAndKeepTheirBudget(t *testing.T) {
-	var f freshness
-	for ms := int64(0); ms <= 5000; ms += 100 {
-		if f.observe(ms, 10_000+ms); !f.covers(max(ms-400, 0), 10_000+ms) || f.covers(ms-freshMs, 10_000+ms) {
-			t.Fatalf("after %d ms, %v is wrong about what was just written", ms, f)
-		}
-	}
-	var b headerBudget
-	now, reads := time.UnixMilli(1e12), 0
-	for ; b.available(now); reads += 100 {
-		b.spend(100, now)
-	}
-	if want := int(headerReadBurst/headerReadInterval) + 100; reads != want || !b.available(now.Add(100*headerReadInterval)) {
-		t.Errorf("the budget allows %d reads, want %d and more later", reads, want)
 	}
 }
 

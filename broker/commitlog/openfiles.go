@@ -14,8 +14,6 @@ type Files struct {
 	// sealRequests counts the rolled segments, across all logs, that wait for a background task to
 	// settle them. Their files stay open until then.
 	sealRequests atomic.Int32
-	// headerBudget is shared by the reads of all logs.
-	headerBudget headerBudget
 
 	mu    sync.Mutex
 	queue list.List // of *sharedFile; the next to be closed is at the front

@@ -19,6 +19,9 @@ type ReadLimits struct {
 	// AtLeastOne returns the first batch even if it is larger than MaxBytes, as Kafka does, so that
 	// a consumer can make progress.
 	AtLeastOne bool
+	// SkipCheck omits the check for damage (readcheck.go). It is for callers that have just called
+	// Verify, or that verify the batches themselves.
+	SkipCheck bool
 }
 
 // Read returns a slice of batches, starting with the batch that contains offset from. The slice has
@@ -27,21 +30,19 @@ type ReadLimits struct {
 //
 // Errors: ErrOffsetOutOfRange if from is not between the log's StartOffset and EndOffset,
 // ErrDamaged if from is in a damaged range, ErrClosed, and disk errors.
-func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) { return l.read(from, limits, false) }
-
-// read implements Read. verified means that the batches have just been verified.
-func (l *Log) read(from int64, limits ReadLimits, verified bool) (Slice, error) {
+func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) {
 	view, err := l.intactView(from, limits.EndOffset, limits.MaxBytes)
 	if err != nil || view.file == nil {
 		return Slice{next: from}, err
 	}
 	slice, err := view.read(from, limits)
-	if err == nil && !verified && view.doubtsHeaders(from, slice) {
+	if err == nil && !limits.SkipCheck && view.doubts(from, slice) {
 		err = l.verifyDoubted(&view, from, slice)
 		if view.file.release(); err != nil {
 			return Slice{next: from}, err
 		}
-		return l.read(from, limits, true)
+		limits.SkipCheck = true
+		return l.Read(from, limits)
 	}
 	if err == nil {
 		err = l.audit.checkRead(&view, from, limits, slice)

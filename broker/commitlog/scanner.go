@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"sync"
 
@@ -228,6 +229,26 @@ func copyBatches(to io.WriterAt, from io.ReaderAt, at, end int64) error {
 func (s *scanner) skip(batch record.Batch) {
 	s.pos += int64(batch.Size())
 	s.next, s.epoch = batch.NextOffset(), batch.PartitionLeaderEpoch()
+}
+
+// skipChecksummed is like skip, but fails if the batch does not match its CRC. It reads the batch in
+// pieces, because a damaged length field can claim the rest of the segment.
+func (s *scanner) skipChecksummed(header record.Batch) error {
+	start, want := s.pos, header.CRC()
+	s.skip(header)
+	end, sum := s.pos, uint32(0)
+	for s.pos = start + checksummedFrom; s.pos < end; {
+		if _, err := s.bytes(1); err != nil {
+			return err
+		}
+		piece := s.held[s.pos-s.heldAt : min(end-s.heldAt, int64(len(s.held)))]
+		sum = crc32.Update(sum, castagnoli, piece)
+		s.pos += int64(len(piece))
+	}
+	if sum != want {
+		return fmt.Errorf("%w: CRC of %d bytes at %d", record.ErrCorrupt, end-start, start)
+	}
+	return nil
 }
 
 // forget drops the buffer, so that the next call reads from the file.

@@ -119,35 +119,20 @@ func (s *shard[M]) replayLog(partition Partition, machine Machine, shadow *shado
 		for rest := buf; len(rest) > 0; {
 			var batch record.Batch
 			if batch, rest, err = record.Split(rest); err != nil {
-				return 0, 0, unreadable(partition, offset, err)
+				return 0, 0, fmt.Errorf("at offset %d: %w", offset, err)
 			}
 			if stopsAt != nil && stopsAt(batch) {
 				return offset, records, nil
 			}
 			n, err := s.replayBatch(batch, machine)
 			if err != nil {
-				return 0, 0, unreadable(partition, offset, err)
+				return 0, 0, fmt.Errorf("at offset %d: %w", offset, err)
 			}
 			records += n
 			offset = batch.NextOffset()
 		}
 		shadow.replayLoaded(buf)
 	}
-}
-
-// verifier is an optional interface of a Partition through which the shard reports a batch that it
-// cannot read. *replica.Partition implements it.
-type verifier interface {
-	VerifyRead(offset int64, maxBytes int)
-}
-
-// unreadable asks the partition to verify the batch at offset, so that a corrupt batch is repaired.
-// It returns err annotated with the offset.
-func unreadable(partition Partition, offset int64, err error) error {
-	if v, ok := partition.(verifier); ok {
-		v.VerifyRead(offset, 0)
-	}
-	return fmt.Errorf("at offset %d: %w", offset, err)
 }
 
 func (s *shard[M]) replayBatch(batch record.Batch, machine Machine) (records int, err error) {

@@ -150,7 +150,7 @@ func (rp *repairer) serve(req *FetchRequest) FetchResult {
 	var slice commitlog.Slice
 	err := log.Verify(req.Offset, req.MaxBytes)
 	if err == nil {
-		slice, err = log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: log.EndOffset(), AtLeastOne: true})
+		slice, err = log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: log.EndOffset(), AtLeastOne: true, SkipCheck: true})
 	}
 	if errors.Is(err, commitlog.ErrDamaged) {
 		damage := log.Damage()

@@ -150,8 +150,7 @@
 // damage:
 //
 //   - The leader verifies what it sends to a follower that is behind the high watermark.
-//   - Other fetches use sendfile, so the broker does not see their records. A client that rejects a
-//     batch fetches the same offset again, and the third such fetch triggers a verification.
+//   - Every other fetch checks its batches, unless they were just written (package commitlog).
 //   - The cleaner, moves and coordinators verify the batches that they read.
 //
 // A pass of the scrub starts with the node, and then at most every log.scrub.interval.ms. A restart

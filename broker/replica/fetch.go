@@ -61,7 +61,7 @@ type FetchRequest struct {
 	// AllowPrefetch lets a follower's fetch of old records return FetchResult.Prefetch instead.
 	AllowPrefetch bool
 
-	verified bool // a prefetch has just verified the records
+	verified bool // the records have just been verified
 }
 
 // FetchResult is the result of a Fetch. Offsets are -1 if there is an error.
@@ -182,9 +182,6 @@ func (p *Partition) planRead(req *FetchRequest, plan *readPlan) {
 		if !req.fromFollower() {
 			plan.tier = p.tiering.view()
 		}
-		if req.Offset >= plan.tier.localStart {
-			p.repairer.watchRefetches(req)
-		}
 	case served && req.Subscription != nil && result.Download == nil:
 		result.Parked = p.readers.park(req)
 	case err != nil:
@@ -235,8 +232,9 @@ func (p *Partition) readLog(log *commitlog.Log, req *FetchRequest, end int64, re
 		if err := log.Verify(req.Offset, req.MaxBytes); err != nil {
 			return p.readFailed(log, err)
 		}
+		req.verified = true
 	}
-	slice, readErr := log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: end, AtLeastOne: req.AtLeastOne})
+	slice, readErr := log.Read(req.Offset, commitlog.ReadLimits{MaxBytes: req.MaxBytes, EndOffset: end, AtLeastOne: req.AtLeastOne, SkipCheck: req.verified})
 	if readErr != nil {
 		return p.readFailed(log, readErr)
 	}

@@ -19,6 +19,12 @@ const prefetchesMax = 8
 // from the disk again.
 const verifiedTimeMax = time.Second
 
+// readRange is the range of a fetch: up to maxBytes from offset.
+type readRange struct {
+	offset   int64
+	maxBytes int
+}
+
 // prefetch is a background read for a follower.
 type prefetch struct {
 	readRange
@@ -63,7 +69,7 @@ func (p *Partition) startPrefetch(follower int32, r readRange) context.Context {
 		if done.Err() != nil || log.Verify(r.offset, r.maxBytes) != nil {
 			return // The fetch repeats the verification, and handles its error.
 		}
-		slice, _ := log.Read(r.offset, commitlog.ReadLimits{MaxBytes: r.maxBytes, EndOffset: log.EndOffset(), AtLeastOne: true})
+		slice, _ := log.Read(r.offset, commitlog.ReadLimits{MaxBytes: r.maxBytes, EndOffset: log.EndOffset(), AtLeastOne: true, SkipCheck: true})
 		slice.Release()
 		p.update(func() {
 			if p.prefetches[follower].done == done {

@@ -42,9 +42,7 @@ type repairer struct {
 	readers   interface{ wakeAll() }
 	tiering   interface{ scheduleTrim() }
 
-	queued    atomic.Bool // a call of repairRound is queued
-	refetches refetchDetector
-	toVerify  *readRange // a fetch for the next repairRound to verify
+	queued atomic.Bool // a call of repairRound is queued
 	// outcomes holds the reason why each damaged range was not repaired in the last round.
 	outcomes map[commitlog.Damage]repairOutcome
 	backoff  time.Duration // after the last round, if that failed
@@ -90,16 +88,11 @@ func (rp *repairer) sourcesChanged() {
 func (rp *repairer) repairRound() {
 	m := rp.manager
 	rp.queued.Store(false)
-	var toVerify *readRange
-	rp.update(func() { toVerify, rp.toVerify = rp.toVerify, nil })
 	log, dataDir := rp.onlineLog(), rp.currentDataDir()
 	if log == nil || m.ctx.Err() != nil {
 		return
 	}
 	err := log.VerifySuspects(m.ctx)
-	if err == nil && toVerify != nil {
-		err = log.Verify(toVerify.offset, toVerify.maxBytes)
-	}
 	if rp.failOnViolation(log, err) || errors.Is(err, commitlog.ErrClosed) || m.ctx.Err() != nil {
 		return
 	}

@@ -111,30 +111,6 @@ func TestFollowerThatCatchesUpGetsNoWrongOffset(t *testing.T) {
 	})
 }
 
-func TestRefetchDetectorFindsStuckReaderAmongOthers(t *testing.T) {
-	var d refetchDetector
-	now := time.Now
-	for offset := range int64(100) {
-		if d.observe(-1, offset, now) || d.observe(2, offset, now) || d.observe(3, offset, now) {
-			t.Fatalf("readers that advance were suspected at offset %d", offset)
-		}
-	}
-	var suspected []int64
-	for _, offset := range []int64{5, 5, 200, 5, 5, 201, 5} {
-		if d.observe(-1, offset, now) {
-			suspected = append(suspected, offset)
-		}
-	}
-	if !slices.Equal(suspected, []int64{5}) {
-		t.Errorf("suspected offsets %v, want 5 once", suspected)
-	}
-	d = refetchDetector{}
-	restarts := []int64{0, 5, 10, 0, 5, 10, 0, 5, 10} // a consumer that prefetches, and fails at its first batch
-	if i := slices.IndexFunc(restarts, func(offset int64) bool { return d.observe(-1, offset, now) }); i != 6 {
-		t.Errorf("suspected fetch %d, want the third one of offset 0", i)
-	}
-}
-
 // fixedSource is a replica with one batch per offset, in the given leader epochs. It does not
 // verify what it sends, like a node of an earlier release.
 type fixedSource struct {

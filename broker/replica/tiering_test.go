@@ -416,7 +416,7 @@ func TestUnrepairableRecordsAreReadFromTheTier(t *testing.T) {
 		testutil.Must(c.t, err)
 		_, err = f.WriteAt([]byte("???"), record.HeaderSize+4)
 		testutil.Must(c.t, errors.Join(err, f.Close()))
-		c.partition(1).VerifyRead(1, 1<<20)
+		c.partition(1).onlineLog().Suspect(1)
 		time.Sleep(5 * time.Second)
 		c.wantLocal(1, 2, 3)
 		c.wantConsumed(1, 0, "a", "b", "c")

@@ -59,10 +59,10 @@ func releaseSources(sources []source) {
 }
 
 // eachSlice passes the log's batches from offset from up to end to visit, which releases them. Each
-// slice is from another segment, and none is empty.
+// slice is from another segment, and none is empty. The batches are not verified.
 func eachSlice(log *commitlog.Log, from, end int64, visit func(commitlog.Slice)) error {
 	for from < end {
-		slice, err := log.Read(from, commitlog.ReadLimits{MaxBytes: math.MaxInt32, EndOffset: end, AtLeastOne: true})
+		slice, err := log.Read(from, commitlog.ReadLimits{MaxBytes: math.MaxInt32, EndOffset: end, AtLeastOne: true, SkipCheck: true})
 		if err != nil {
 			return err
 		}

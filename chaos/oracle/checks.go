@@ -148,6 +148,8 @@ func replicaChecks() []Check {
 			"A mirror topic differs from its source, or does not catch up with it."},
 		{"damage-copied", struck(chaos.Decay, chaos.DecayActive),
 			"A replica has copied a batch that a decay fault corrupted on another node."},
+		{"damage-served", struck(chaos.Decay, chaos.DecayActive),
+			"A client has received a batch that a decay fault corrupted, and that was not just written."},
 		{"foreign-deleted", all(heals, struck(chaos.ForeignFiles)),
 			"A node deleted files in its log directories that it does not own."},
 	}

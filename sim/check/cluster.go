@@ -55,6 +55,7 @@ type Cluster struct {
 	clusterID string
 	// decayed holds the batches that faults have corrupted, with their new content.
 	decayed []StoredBatch
+	cold    []coldBatch
 	// losses holds the faults that may have cost a node data.
 	losses []loss
 	// durable marks the topics whose acknowledged batches must be synced. reportedUnsynced is set after the first

@@ -89,5 +89,9 @@ func (t *Target) flipInBatch(d *disksim.Disk, at check.StoredBatch, position int
 	at.Content = slices.Clone(at.Content)
 	at.Content[position] ^= mask
 	t.Checks.Decayed(at)
+	if info, err := d.Stat(at.File); err == nil {
+		now := t.Simulation.Now()
+		t.Checks.DecayedAtAge(now, at, time.Duration(t.node(at.Node).Clock().Wall(now)-info.ModifiedNs))
+	}
 	return t.flipBits(d, at.File, at.Position+position, mask)
 }

@@ -53,6 +53,8 @@ type Config struct {
 	TieredRange func(topic [16]byte, index int32, from, to clock.Time) (start, end int64)
 	// UnawareOfTier, if set, is check.Cluster.UnawareOfTier.
 	UnawareOfTier func(node string, topic [16]byte, index int32) bool
+	// ColdDamage, if set, is check.Cluster.ColdDamage.
+	ColdDamage func(node string, sent clock.Time, records []byte) (check.StoredBatch, bool)
 }
 
 // Answers checks the responses of a run's brokers. Create one with [New].
@@ -185,6 +187,7 @@ func (a *Answers) onResponse(e *requests.Exchange, rest []byte) {
 		a.offsets.onFetchResponse(e, resp)
 		a.tieredReads.onFetchResponse(e, resp)
 		a.checkEmptyBatches(e, resp)
+		a.checkDamage(e, resp)
 	case *kmsg.ListOffsetsResponse:
 		a.offsets.onListOffsetsResponse(e, resp)
 	case *kmsg.OffsetCommitResponse:
