@@ -34,10 +34,12 @@ func (b *Broker) letterProblems() (found []problem.Problem) {
 			Detail: fmt.Sprintf("group %q: %s", blocked.Group, blocked.Detail),
 		})
 	}
-	slices.SortFunc(found, func(a, b problem.Problem) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Detail, b.Detail))
-	})
+	slices.SortFunc(found, compareProblems)
 	return found
+}
+
+func compareProblems(a, b problem.Problem) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Detail, b.Detail))
 }
 
 func (b *Broker) measureLetters(m *metrics.Measures) {

@@ -117,7 +117,7 @@ func (c *letterCluster) awaitBlocked(n float64, reason, detail string) {
 	c.t.Helper()
 	eventually(c.t, "dead letters are blocked: "+detail, func() bool {
 		for _, b := range c.brokers {
-			if found := b.nodeProblems(); len(found) == 1 && strings.Contains(found[0].Detail, detail) {
+			if found := b.letterProblems(); len(found) == 1 && strings.Contains(found[0].Detail, detail) {
 				return measured(b)["odradek_dead_letters_blocked s t "+reason] == n
 			}
 		}

@@ -141,6 +141,7 @@ func (b *Broker) measureStorage(m *metrics.Measures) {
 	b.handler.MeasureSessions(m)
 	b.handler.MeasureSkips(m)
 	b.measureLetters(m)
+	b.measureGivenUp(m)
 }
 
 func measureViolations(m *metrics.Measures) {
@@ -222,7 +223,7 @@ func (b *Broker) measureScrub(m *metrics.Measures) {
 
 // nodeProblems returns the problems that belong to no data directory.
 func (b *Broker) nodeProblems() []problem.Problem {
-	return slices.Concat(b.tierProblems(), b.letterProblems(), b.tokenProblems(), b.handler.HistoryProblems())
+	return slices.Concat(b.tierProblems(), b.letterProblems(), b.givenUpProblems(), b.tokenProblems(), b.handler.HistoryProblems())
 }
 
 // lostRangesMax limits the number of series of metrics.OffsetsLost.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -8,9 +9,11 @@ import (
 	"odradek/broker/config"
 	"odradek/broker/coord"
 	"odradek/broker/metadata"
+	"odradek/broker/metrics"
 	"odradek/broker/protocol/kept"
 	"odradek/broker/protocol/link"
 	"odradek/broker/protocol/private"
+	"odradek/broker/protocol/problem"
 	"odradek/broker/record"
 	"odradek/broker/share"
 	"odradek/broker/share/state"
@@ -63,6 +66,31 @@ func (b *Broker) shareLimits(id string) config.ShareLimits {
 }
 
 func (b *Broker) shareTimes(id string) config.ConsumerTimes { return b.shareGroup(id).ConsumerTimes }
+
+// givenUpProblems returns a problem for each share-partition whose records have recently reached the
+// delivery limit.
+func (b *Broker) givenUpProblems() (found []problem.Problem) {
+	img := b.controller.Image()
+	for key, lost := range b.shares.partitions.GivenUp() {
+		if topic := img.TopicByID(key.Topic); topic != nil {
+			found = append(found, problem.Problem{
+				Kind: problem.RecordsGivenUp, Topic: topic.Name, Partition: key.Partition, StartOffset: lost.First, EndOffset: lost.Last + 1,
+				Detail: fmt.Sprintf("group %q: %d of them", key.Group, lost.Records),
+			})
+		}
+	}
+	slices.SortFunc(found, compareProblems)
+	return found
+}
+
+func (b *Broker) measureGivenUp(m *metrics.Measures) {
+	img := b.controller.Image()
+	for key, lost := range b.shares.partitions.GivenUp() {
+		if topic := img.TopicByID(key.Topic); topic != nil {
+			m.Add(metrics.ShareGivenUp, float64(lost.Records), key.Group, topic.Name)
+		}
+	}
+}
 
 // Close stops all components.
 func (s *shares) Close() {

@@ -80,6 +80,8 @@ func (c *Cluster) RackOf(number int) string {
 	return RackName((number-1)%c.Racks + 1)
 }
 
+const shareBackoffKey = "group.share.redelivery.backoff.ms"
+
 // SettingsOf returns a node's settings at the start of the simulation.
 func (c *Cluster) SettingsOf(number int) map[string]string { return c.SettingsAt(number, 0) }
 
@@ -95,6 +97,9 @@ func (c *Cluster) SettingsAt(number int, at Duration) map[string]string {
 				settings[key] = "1"
 			}
 		}
+	}
+	if settings["group.share.record.lock.duration.ms"] != "" && settings[shareBackoffKey] == "" {
+		settings[shareBackoffKey] = "250" // like the locks, the default would outlast the run
 	}
 	for _, own := range c.Own {
 		if own.Node == number && own.From <= at {

@@ -99,6 +99,8 @@ var excludedKeys = []patterns{
 	"producer.id.expiration.check.interval.ms",
 	// The share group's members set these.
 	"share.isolation.level errors.deadletterqueue.*",
+	// Cluster.SettingsAt shortens it to fit into a run.
+	"*share.redelivery.backoff.ms",
 	// Even the minimum, one minute, is as long as a run.
 	"offsets.retention.minutes",
 	// The checks assume that a record's timestamp is its send time.

@@ -59,8 +59,8 @@ func TestPrometheus(t *testing.T) {
 		if metric == metrics.DeadLettersBlocked {
 			continue // it has series only while dead letters fail
 		}
-		if metric == metrics.ConsumerMissed {
-			continue // it has series only after a loss
+		if metric == metrics.ConsumerMissed || metric == metrics.ShareGivenUp {
+			continue // they have series only after a loss
 		}
 		if metric == metrics.NodeUnhealthy {
 			continue // it has series only while a node makes no progress

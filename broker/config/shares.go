@@ -66,6 +66,8 @@ var sharesKeys = table(func(s *Shares) []Key {
 			Doc: "Lower limit of a group's share.delivery.count.limit."},
 		{Name: "group.share.max.delivery.count.limit", Type: Int, Default: "10", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,
 			Doc: "Upper limit of a group's share.delivery.count.limit."},
+		{Name: "group.share.redelivery.backoff.ms", Type: Int, Default: "10000", Rule: atLeast(0), Importance: Medium, Agreement: OfLeader, WhenSet: true,
+			Doc: "Default of a group's share.redelivery.backoff.ms. Not one of Kafka's keys."},
 		{Name: "group.share.partition.max.record.locks", Type: Int, Default: "2000", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,
 			Doc: "Default of a group's share.partition.max.record.locks."},
 		{Name: "group.share.min.partition.max.record.locks", Type: Int, Default: "100", Rule: atLeast(1), Importance: Medium, Agreement: OfLeader,
@@ -88,8 +90,9 @@ type ShareGroup struct {
 type ShareLimits struct {
 	LockDuration  time.Duration
 	DeliveriesMax int16
-	InFlightMax   int  // acquired records in a partition
-	DeadLetters   bool // the group has a dead-letter queue
+	Backoff       time.Duration // between the second and third delivery, while records only fail
+	InFlightMax   int           // acquired records in a partition
+	DeadLetters   bool          // the group has a dead-letter queue
 }
 
 // shareGroupKeys are the keys of a share group's own configuration.
@@ -110,6 +113,9 @@ var shareGroupKeys = table(func(s *ShareGroup) []Key {
 		{Name: "share.delivery.count.limit", Field: &s.ShareLimits.DeliveriesMax, Type: Int, Default: "5", Importance: Medium, Dynamic: true,
 			Fallbacks: from("group.share.delivery.count.limit"), Bounds: [2]string{"group.share.min.delivery.count.limit", "group.share.max.delivery.count.limit"},
 			Doc: "Maximum number of delivery attempts for a record."},
+		{Name: "share.redelivery.backoff.ms", Field: &s.ShareLimits.Backoff, Type: Int, Default: "10000", Rule: atLeast(0), Importance: Medium, Dynamic: true, WhenSet: true,
+			Fallbacks: from("group.share.redelivery.backoff.ms"),
+			Doc:       "Time between a record's second and third delivery while the records of its partition only fail. It doubles for each of the next two. 0 redelivers immediately, as Kafka does. Not one of Kafka's keys."},
 		{Name: "share.partition.max.record.locks", Field: &s.ShareLimits.InFlightMax, Type: Int, Default: "2000", Importance: Medium, Dynamic: true,
 			Fallbacks: from("group.share.partition.max.record.locks"), Bounds: [2]string{"group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"},
 			Doc: "Largest number of acquired records in a partition."},

@@ -208,6 +208,8 @@ var (
 		Help: "Age of a group's oldest unread record divided by retention.ms. From 1, that record can be deleted."})
 	ConsumerGroupLag = define(Metric{Name: "kafka_consumergroup_lag", Part: "Consumer groups", Labels: []string{"consumergroup", topicLabel}, ByPartition: true,
 		Help: "The same as odradek_group_lag_records, for dashboards and alerts that were made for kafka_exporter."})
+	ShareGivenUp = define(Metric{Name: "odradek_share_given_up_records_total", Kind: Counter, Part: "Consumer groups", Labels: []string{"group", topicLabel},
+		Help: "Records that reached a share group's delivery limit on this leader, with or without a dead letter. Rejected records don't count. A series ends a day after its last record."})
 	DeadLettersBlocked = define(Metric{Name: "odradek_dead_letters_blocked", Part: "Consumer groups", Labels: []string{"group", topicLabel, "reason"},
 		Help: "Records of a share group whose dead letters this node can't write. The reason is missing, misconfigured, denied, unavailable, rejected or unreadable."})
 )

@@ -8,8 +8,9 @@
 // (window.go).
 //
 // Records that have used half of their deliveries are redelivered in ever smaller sets, and finally
-// one per partition and fetch, so that a record that always fails is archived alone. A new leader
-// loads the stored state, and fences its predecessor with its leader epoch.
+// one per partition and fetch, so that a record that always fails is archived alone. While a
+// partition's records only fail, their redeliveries are delayed (backoff.go). A new leader loads the
+// stored state, which has no delays, and fences its predecessor with its leader epoch.
 //
 // # Invariants
 //

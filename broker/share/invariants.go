@@ -19,7 +19,7 @@ func (p *Partition) checkWindow() error {
 	return w.violation
 }
 
-// checkIdle runs when a fetch finishes. It checks that every acquisition lock has a timer, that the
+// checkIdle runs when a fetch finishes. It checks that every lock and delay has a timer, that the
 // window's summaries are correct, and that queued changes are being written. p.mu must be held.
 func (p *Partition) checkIdle() {
 	if !invariant.Expensive() || p.status != ready {
@@ -28,15 +28,19 @@ func (p *Partition) checkIdle() {
 	w, complete, next := p.window, int32(0), p.window.end
 	for _, s := range slices.Backward(w.spans) {
 		switch {
-		case s.state == acquired && (p.timer == nil || p.wakeAt.IsZero() || p.wakeAt.After(s.lockExpiry)):
-			w.violate("share/timer-set", "the lock of %+v has no timer in time; it is set to %v", s, p.wakeAt)
+		case (s.state == acquired || s.state == delayed) && (p.timer == nil || p.wakeAt.IsZero() || p.wakeAt.After(w.deadline(s))):
+			w.violate("share/timer-set", "the lock or delay of %+v has no timer in time; it is set to %v", s, p.wakeAt)
 		case s.state == available:
 			next = s.first
 		case s.complete():
 			complete += int32(s.last - s.first + 1)
 		}
 	}
-	if offset, ok := w.Next(); offset != next || ok != (next < w.end || w.end-w.start < int64(w.limits.InFlightMax)) || w.Complete() != complete {
+	inFlight := w.end - w.start
+	if w.at(w.start).state == delayed {
+		inFlight -= int64(complete)
+	}
+	if offset, ok := w.Next(); offset != next || ok != (next < w.end || inFlight < int64(w.limits.InFlightMax)) || w.Complete() != complete {
 		w.violate("share/window-summary", "window %v has next offset %d (%t) and %d complete records", w, offset, ok, w.Complete())
 	}
 	if len(p.changes)+len(p.callbacks) > 0 && !p.writing && !p.manager.isClosed() {

@@ -48,6 +48,13 @@ func (w *Window) hasValidSpans() bool {
 
 func (s span) complete() bool { return s.state == acknowledged || s.state == archived }
 
+func (s span) storedState() int8 {
+	if s.state == delayed {
+		return available
+	}
+	return s.state
+}
+
 func (s span) heldBy(member string) bool { return s.state == acquired && s.member == member }
 
 func (s span) withoutRange() span {
@@ -111,7 +118,7 @@ func (w *Window) checkChange(operation string, before *Window, changes []state.B
 		}
 		i := slices.IndexFunc(changes, func(c state.Batch) bool { return Range{c.First, c.Last}.contains(offset) })
 		if unlocked := old.state == acquired && next.state != acquired; unlocked != (i >= 0) ||
-			i >= 0 && (changes[i].State != next.state || changes[i].DeliveryCount != next.deliveries) {
+			i >= 0 && (changes[i].State != next.storedState() || changes[i].DeliveryCount != next.deliveries) {
 			w.violate("share/changes-stored", "%s changed offset %d from %+v to %+v, but stores %v", operation, offset, old, next, changes)
 		}
 	}
@@ -121,10 +128,27 @@ func (w *Window) String() string { return fmt.Sprintf("[%d, %d) %+v", w.start, w
 
 // released returns the state of an acquired record after its lock has ended.
 func (w *Window) released(s span) span {
-	if s.deliveries < w.limits.DeliveriesMax {
-		return span{state: available, deliveries: s.deliveries}
+	switch {
+	case s.deliveries >= w.limits.DeliveriesMax:
+		return span{state: w.failedState(), deliveries: s.deliveries}
+	case s.deliveries >= firstDelayed && w.limits.Backoff > 0:
+		return span{state: delayed, deliveries: s.deliveries, deliveredAt: s.deliveredAt}
 	}
-	return span{state: w.failedState(), deliveries: s.deliveries}
+	return span{state: available, deliveries: s.deliveries}
+}
+
+// checkResumed checks that a record stays delayed exactly as long as its backoff lasts, and no
+// delivery since its own has been accepted.
+func (w *Window) checkResumed(before *Window, now time.Time) {
+	if before == nil {
+		return
+	}
+	w.checkChange("Resume", before, nil, nil, func(_ int64, s span) span {
+		if s.state != delayed || now.Sub(s.deliveredAt) < w.backoff(s.deliveries) && s.deliveredAt.After(w.workedAt) {
+			return s
+		}
+		return span{state: available, deliveries: s.deliveries}
+	})
 }
 
 func (w *Window) checkReleased(before *Window, member string, changes []state.Batch) {
@@ -223,7 +247,7 @@ func (w *Window) checkAcquired(before *Window, member string, read Range, batche
 		}
 		switch {
 		case i >= 0:
-			return span{state: acquired, deliveries: s.deliveries + 1, member: member, lockExpiry: now.Add(w.limits.LockDuration)}
+			return span{state: acquired, deliveries: s.deliveries + 1, member: member, lockExpiry: now.Add(w.limits.LockDuration), deliveredAt: now}
 		case hasRecord || s.state != available || !read.contains(offset):
 			return s
 		case offset <= reached || offset < w.start || w.at(offset).state == archived: // later gaps may be left for the next fetch
@@ -253,7 +277,7 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 		return
 	}
 	var ranges []Range
-	valid := true
+	valid, workedAt := true, before.workedAt
 	for _, ack := range acks {
 		n := ack.Last - ack.First + 1
 		valid = valid && n > 0 && ack.Last < before.end && (len(ack.Types) == 1 || int64(len(ack.Types)) == n)
@@ -278,6 +302,9 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 			case AckReject:
 				s = span{state: w.failedState(), deliveries: s.deliveries, rejected: w.limits.DeadLetters}
 			case AckAccept:
+				if s.deliveredAt.After(workedAt) {
+					workedAt = s.deliveredAt
+				}
 				s = span{state: acknowledged, deliveries: s.deliveries}
 			default:
 				s = span{state: archived, deliveries: s.deliveries}
@@ -292,7 +319,10 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 		w.violate("share/acknowledgement-valid", "member %s acknowledged %v in %v, and got error %v", member, acks, before, err)
 	}
 	if !valid {
-		apply = func(_ int64, s span) span { return s }
+		apply, workedAt = func(_ int64, s span) span { return s }, before.workedAt
+	}
+	if !w.workedAt.Equal(workedAt) {
+		w.violate("share/backoff-evidence", "after %v in %v, the latest accepted delivery is that of %v, not %v", acks, before, workedAt, w.workedAt)
 	}
 	w.checkChange("Acknowledge", before, changes, ranges, apply)
 }

@@ -59,6 +59,7 @@ type Manager struct {
 	// offlineUntil holds the time before which a share-partition must not be reloaded, after an
 	// invariant violation.
 	offlineUntil map[state.Key]time.Time
+	givenUp      map[subscription]losses
 }
 
 type topicPartition struct {
@@ -74,7 +75,7 @@ func NewManager(cfg Config) *Manager {
 	m := &Manager{
 		cfg: cfg, partitions: map[state.Key]*Partition{}, byGroup: multimap.Map[string, state.Key]{},
 		byTopic: multimap.Map[metadata.UUID, state.Key]{}, byPartition: multimap.Map[topicPartition, state.Key]{},
-		offlineUntil: map[state.Key]time.Time{},
+		offlineUntil: map[state.Key]time.Time{}, givenUp: map[subscription]losses{},
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
@@ -108,21 +109,23 @@ func (m *Manager) spawn(f func()) bool {
 // have a buffer of one. The share-partition is created if necessary; origin supplies its start
 // offset if none is stored.
 func (m *Manager) Enter(key state.Key, leaderEpoch int32, origin func() (int64, error), ch chan struct{}) (*Partition, *kerr.Error) {
+	var delays []span
 	for {
-		p, created := m.partition(key, leaderEpoch, origin, ch)
+		p, created := m.partition(key, leaderEpoch, origin, ch, delays)
 		switch {
 		case p == nil:
 			return nil, kerr.NotLeaderForPartition
 		case created || p.watch(ch):
 			return p, nil
 		}
+		delays = p.delays()
 		m.remove(p) // p was just closed, so retry with a new one
 	}
 }
 
-// partition returns a share-partition, or creates one with ch as its first watcher. It returns nil
-// after the Manager is closed.
-func (m *Manager) partition(key state.Key, leaderEpoch int32, origin func() (int64, error), ch chan struct{}) (p *Partition, created bool) {
+// partition returns a share-partition, or creates one with ch as its first watcher and the delays
+// of its predecessor. It returns nil after the Manager is closed.
+func (m *Manager) partition(key state.Key, leaderEpoch int32, origin func() (int64, error), ch chan struct{}, delays []span) (p *Partition, created bool) {
 	m.mu.Lock()
 	before := m.partitions[key]
 	if m.closed {
@@ -134,7 +137,7 @@ func (m *Manager) partition(key state.Key, leaderEpoch int32, origin func() (int
 		return before, false
 	}
 	p = &Partition{
-		manager: m, key: key, leaderEpoch: leaderEpoch, origin: origin,
+		manager: m, key: key, leaderEpoch: leaderEpoch, origin: origin, inherited: delays,
 		watchers: map[chan struct{}]struct{}{ch: {}}, blocked: map[chan struct{}]struct{}{},
 	}
 	m.partitions[key] = p

@@ -23,6 +23,8 @@ type Partition struct {
 	leaderEpoch int32
 	// origin returns the start offset to use if none is stored.
 	origin func() (int64, error)
+	// inherited holds the delayed records of the retired share-partition that this one replaces.
+	inherited []span
 
 	mu       sync.Mutex
 	status   status
@@ -37,7 +39,7 @@ type Partition struct {
 	// whose BeginRead failed because another fetch was reading.
 	watchers map[chan struct{}]struct{}
 	blocked  map[chan struct{}]struct{}
-	timer    *time.Timer // fires when the first acquisition lock expires
+	timer    *time.Timer // fires when the first acquisition lock or delay expires
 	wakeAt   time.Time   // when timer fires, or zero if it is not set
 
 	// changes holds the state changes for the next write to the share coordinator, which starts
@@ -85,6 +87,8 @@ func (p *Partition) load() {
 	if p.status == loading {
 		p.status, p.stateEpoch, p.persisted = ready, stored.StateEpoch, persisted
 		p.window = NewWindow(stored.StartOffset, stored.Batches, p.manager.cfg.Limits(p.key.Group))
+		p.window.restoreDelays(p.inherited)
+		p.resume(time.Now())
 		p.startLetters(stored.Batches)
 		if persisted < 0 {
 			// Kafka stores a new start offset only with the first acknowledgement. Until then, each load
@@ -98,10 +102,12 @@ func (p *Partition) load() {
 
 // reloadLimits applies the group's current settings. Existing locks keep their expiry.
 func (p *Partition) reloadLimits() {
+	defer p.closeIfRetired() // its last delay may have ended
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.status == ready {
 		p.window.limits = p.manager.cfg.Limits(p.key.Group)
+		p.resume(time.Now())
 		p.wake() // more records may be allowed in flight
 	}
 }
@@ -158,10 +164,16 @@ func (p *Partition) isRetired() bool {
 	return p.status != closed && p.retiring && !p.writing && len(p.watchers) == 0
 }
 
-// closeIfRetired closes a retired share-partition, unless it still has dead letters to write.
+// isWaiting reports whether a share-partition has dead letters to write or delayed records. p.mu must
+// be held.
+func (p *Partition) isWaiting() bool {
+	return p.stopLetters != nil || p.status == ready && len(p.window.delays()) > 0
+}
+
+// closeIfRetired closes a retired share-partition, unless it is still waiting.
 func (p *Partition) closeIfRetired() {
 	p.mu.Lock()
-	idle := p.isRetired() && p.stopLetters == nil
+	idle := p.isRetired() && !p.isWaiting()
 	if idle {
 		p.status, p.closeErr = closed, kerr.UnknownMemberID // set under the lock, so that no fetch can enter
 	}
@@ -176,10 +188,12 @@ func (p *Partition) closeIfRetired() {
 func (p *Partition) watch(ch chan struct{}) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.isRetired() && p.stopLetters != nil {
-		// It was kept only for its dead letters, and its offsets may have been altered since.
+	if p.isRetired() && p.isWaiting() {
+		// It was kept only for its dead letters or delays, and its offsets may have been altered since.
 		p.status, p.closeErr = closed, kerr.UnknownMemberID
-		p.stopLetters()
+		if p.stopLetters != nil {
+			p.stopLetters()
+		}
 	}
 	if p.status == closed {
 		return false
@@ -306,7 +320,7 @@ func (p *Partition) Acknowledge(member string, acks []Ack, done func(*kerr.Error
 		done(err)
 		return
 	}
-	p.resetTimer(time.Now()) // a renewed lock expires earlier if the lock duration was reduced
+	p.resume(time.Now()) // also for a renewed lock, which expires earlier if the lock duration was reduced
 	done = p.expectStored(changes, done)
 	pending := p.queueWrite(changes, done)
 	if next, more := p.window.Next(); more && (!hadNext || next < before) {
@@ -324,6 +338,7 @@ func (p *Partition) Release(member string) {
 	defer p.mu.Unlock()
 	if p.status == ready {
 		p.queueWrite(p.window.Release(member), nil)
+		p.resume(time.Now())
 		p.wake()
 	}
 }
@@ -344,8 +359,9 @@ func (p *Partition) TakeBack(member string, acquisitions []Acquired) {
 	p.wake()
 }
 
-// expire is the timer callback. It releases the records whose lock has expired.
+// expire is the timer callback. It releases the records whose lock or delay has expired.
 func (p *Partition) expire() {
+	defer p.closeIfRetired()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.status != ready {
@@ -358,10 +374,10 @@ func (p *Partition) expire() {
 		p.queueWrite(changes, nil)
 		p.wake()
 	}
-	p.resetTimer(now)
+	p.resume(now)
 }
 
-// resetTimer sets the timer to the first lock expiry. p.mu must be held.
+// resetTimer sets the timer to the first expiry of a lock or delay. p.mu must be held.
 func (p *Partition) resetTimer(now time.Time) {
 	first := p.window.Expires()
 	if first.IsZero() {
@@ -407,7 +423,8 @@ func (p *Partition) write() {
 			p.closeIfRetired()
 			return
 		}
-		callbacks := p.callbacks
+		callbacks, givenUp := p.callbacks, p.window.givenUp
+		p.window.givenUp = nil
 		next := state.State{StateEpoch: p.stateEpoch, LeaderEpoch: p.leaderEpoch, StartOffset: start, DeliveryComplete: p.window.Complete(), Batches: p.changes}
 		p.changes, p.callbacks = nil, nil
 		p.mu.Unlock()
@@ -423,6 +440,7 @@ func (p *Partition) write() {
 			p.persisted = start
 			p.lastWritten = next.Batches
 			p.mu.Unlock()
+			p.manager.countGivenUp(p.key, givenUp)
 		}
 		for _, done := range callbacks {
 			done(code)

@@ -21,6 +21,7 @@ const (
 	acknowledged int8 = 2
 	archiving    int8 = 3 // waiting for its dead letter
 	archived     int8 = 4
+	delayed      int8 = 5 // waiting for its next delivery (backoff.go); stored as available
 )
 
 // The acknowledgement types.
@@ -41,6 +42,8 @@ type span struct {
 	// member holds the acquisition lock, which expires at lockExpiry.
 	member     string
 	lockExpiry time.Time
+	// deliveredAt is when acquired or delayed records were last acquired.
+	deliveredAt time.Time
 }
 
 // Range is the offsets from First to Last, inclusive.
@@ -80,6 +83,7 @@ type Ack struct {
 //	    └──release, timeout───┘ └──release or timeout at the delivery limit──▶ archived
 //
 // With a dead-letter queue, records that are rejected or reach the limit are archiving at first.
+// Records that are released again are delayed before they become available.
 type Window struct {
 	// spans cover start to end in ascending order, without gaps. Invariant: the first span is
 	// neither acknowledged nor archived.
@@ -88,6 +92,10 @@ type Window struct {
 	limits     config.ShareLimits
 	// suspects is the range of repeatedly released records that isolate is subdividing.
 	suspects Range
+	// workedAt is the latest time at which a record was delivered that was then accepted.
+	workedAt time.Time
+	// givenUp holds the records that have reached the delivery limit, until the caller takes them.
+	givenUp []Range
 
 	violation error // the first violated invariant
 	// malformed is set if the stored batches overlapped or their offsets overflowed. It disables
@@ -148,13 +156,22 @@ func (w *Window) Next() (offset int64, ok bool) {
 			return s.first, true
 		}
 	}
-	return w.end, w.end-w.start < int64(w.limits.InFlightMax)
+	return w.end, w.inFlight() < int64(w.limits.InFlightMax)
+}
+
+// inFlight returns the number of offsets that count towards InFlightMax. While a delayed record holds
+// back the start, complete records don't count, so that its delay does not stop the records after it.
+func (w *Window) inFlight() int64 {
+	if len(w.spans) > 0 && w.spans[0].state == delayed {
+		return w.end - w.start - int64(w.Complete())
+	}
+	return w.end - w.start
 }
 
 // capacity returns how many records may be acquired: the available ones in the window, and new ones
 // until the window reaches the limit of records in flight.
 func (w *Window) capacity() int {
-	n := max(int64(w.limits.InFlightMax)-(w.end-w.start), 0)
+	n := max(int64(w.limits.InFlightMax)-w.inFlight(), 0)
 	for _, s := range w.spans {
 		if s.state == available {
 			n += s.last - s.first + 1
@@ -238,7 +255,7 @@ func (w *Window) Acquire(member string, read Range, batches []Range, portion Por
 				w.split(last + 1)
 			}
 			s := &w.spans[at]
-			s.state, s.member, s.lockExpiry = acquired, member, now.Add(w.limits.LockDuration)
+			s.state, s.member, s.lockExpiry, s.deliveredAt = acquired, member, now.Add(w.limits.LockDuration), now
 			s.deliveries++
 			recordsMax -= int(s.last - s.first + 1)
 			if n := len(acquisitions) - 1; n >= 0 && acquisitions[n].Last+1 == s.first && acquisitions[n].Deliveries == s.deliveries {
@@ -323,6 +340,9 @@ func (w *Window) acknowledge(member string, ack Ack, now time.Time) (changes []s
 		case AckRenew:
 			s.lockExpiry = now.Add(w.limits.LockDuration)
 		case AckAccept:
+			if s.deliveredAt.After(w.workedAt) {
+				w.workedAt = s.deliveredAt
+			}
 			changes = append(changes, s.setState(acknowledged))
 		case AckGap:
 			changes = append(changes, s.setState(archived))
@@ -353,16 +373,23 @@ func (a Ack) run(offset int64) (kind int8, last int64) {
 }
 
 func (s *span) setState(next int8) state.Batch {
-	s.state, s.member, s.lockExpiry, s.rejected = next, "", time.Time{}, false
+	*s = span{first: s.first, last: s.last, state: next, deliveries: s.deliveries}
 	return state.Batch{First: s.first, Last: s.last, State: next, DeliveryCount: s.deliveries}
 }
 
-// release makes records available again, or archives them if they have reached the delivery limit.
+// release makes records available or delays them, or archives them if they have reached the delivery
+// limit.
 func (w *Window) release(s *span) state.Batch {
 	if s.deliveries >= w.limits.DeliveriesMax {
+		w.givenUp = append(w.givenUp, Range{s.first, s.last})
 		return s.setState(w.failedState())
 	}
-	return s.setState(available)
+	deliveredAt := s.deliveredAt
+	change := s.setState(available)
+	if w.backoff(s.deliveries) > 0 {
+		s.state, s.deliveredAt = delayed, deliveredAt
+	}
+	return change
 }
 
 // failedState returns the state for records that were not accepted, and will not be delivered again.
@@ -437,11 +464,11 @@ func (w *Window) Expire(now time.Time) (changes []state.Batch) {
 	return changes
 }
 
-// Expires returns when the first acquisition lock expires, or the zero time if there is none.
+// Expires returns when the first acquisition lock or delay expires, or the zero time if there is none.
 func (w *Window) Expires() (first time.Time) {
 	for _, s := range w.spans {
-		if s.state == acquired && (first.IsZero() || s.lockExpiry.Before(first)) {
-			first = s.lockExpiry
+		if at := w.deadline(s); !at.IsZero() && (first.IsZero() || at.Before(first)) {
+			first = at
 		}
 	}
 	return first

@@ -59,6 +59,17 @@ tests:
           - {labels: '{alertname="OdradekConsumerMissedRecords"}', value: 1}
       - {expr: 'ALERTS{topic="t"}', eval_time: 90m, exp_samples: []}
 
+  - name: a share group gives up records once
+    interval: 1m
+    input_series:
+      - {series: 'odradek_share_given_up_records_total{cluster="main", group="g", topic="t"}', values: _x10 49x90}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing", topic="t"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="OdradekShareGroupGaveUp"}', value: 1}
+      - {expr: 'ALERTS{topic="t"}', eval_time: 90m, exp_samples: []}
+
   - name: an unclean election
     interval: 1m
     input_series:

@@ -305,6 +305,18 @@ groups:
           description: The logs name the client and the group. `odradek changes` shows who has shortened the retention or deleted records.
           runbook: docs/alerts.md#odradekconsumermissedrecords
 
+      - alert: OdradekShareGroupGaveUp
+        expr: |
+          sum by (cluster, group, topic) (
+            (odradek_share_given_up_records_total unless last_over_time(odradek_share_given_up_records_total[1h] offset 1h))
+            or increase(odradek_share_given_up_records_total[1h])
+          ) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The share group {{ $labels.group }} gave up records of {{ $labels.topic }}'
+          description: They reached the delivery limit without being accepted. `odradek doctor` names the offsets.
+          runbook: docs/alerts.md#odradeksharegroupgaveup
+
       - alert: OdradekMirrorLag
         expr: max by (cluster, mirror) (odradek_mirror_lag_seconds) > 300
         for: 1m

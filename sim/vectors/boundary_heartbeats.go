@@ -49,7 +49,7 @@ var groupSettings = func() map[string]string {
 		"group.streams.initial.rebalance.delay.ms": "0",
 		"group.share.min.record.lock.duration.ms":  "1", "group.share.record.lock.duration.ms": millisText(lockDuration),
 		"group.share.min.partition.max.record.locks": "1", "group.share.partition.max.record.locks": fmt.Sprint(locksMax),
-		"group.share.delivery.count.limit": fmt.Sprint(deliveriesMax),
+		"group.share.delivery.count.limit": fmt.Sprint(deliveriesMax), "group.share.redelivery.backoff.ms": "0",
 	}
 	for _, protocol := range []heartbeatProtocol{consumerProtocol, shareProtocol, streamsProtocol} {
 		for key, value := range map[string]string{

@@ -79,6 +79,8 @@ const (
 	ReplicaFailed Kind = "replica_failed"
 	// DeadLettersFailed means that the last attempt to write a share group's dead letters failed.
 	DeadLettersFailed Kind = "dead_letters_failed"
+	// RecordsGivenUp means that records have recently reached a share group's delivery limit.
+	RecordsGivenUp Kind = "records_given_up"
 	// HistoryFailed means that administrative changes are in a node's log, but not in the history.
 	HistoryFailed Kind = "history_failed"
 	// TokenKeysMissing means that a listener has never loaded the keys of its identity provider.
@@ -113,6 +115,7 @@ var Kinds = []Kind{
 	StoreMismatch,
 	ReplicaFailed,
 	DeadLettersFailed,
+	RecordsGivenUp,
 	HistoryFailed,
 	TokenKeysMissing,
 }

@@ -78,6 +78,9 @@ var problemTexts = map[problem.Kind]problemText{
 	problem.DeadLettersFailed: {Warning, "dead letters can't be written, so a share group stops share.partition.max.record.locks offsets after the first",
 		"Remove the cause; the node retries by itself. To archive the records without dead letters: " +
 			"odradek config --alter --entity-type groups --entity-name GROUP --delete-config errors.deadletterqueue.topic.name"},
+	problem.RecordsGivenUp: {Warning, "a share group has given up records that reached its delivery limit",
+		"Find out why its members released them. If the group has a dead-letter queue, send them back with odradek dead-letters; " +
+			"otherwise read them with odradek consume, and produce them again. This is reported for a day after the last one, or until the node restarts"},
 	problem.HistoryFailed: {Warning, "administrative changes are missing from the history, and can't be undone",
 		"Check that the quorum has an active controller. The node's log has each of them as \"administrative change\""},
 	problem.TokenKeysMissing: {Critical, "the node can't verify tokens, so it is not ready and closes the connections of OAUTHBEARER clients",
