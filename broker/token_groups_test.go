@@ -61,7 +61,9 @@ func (c groupCluster) add(acls *kadm.ACLBuilder) {
 }
 
 // token returns a token of the user ann that is valid for a minute.
-func (c groupCluster) token(groups ...string) string {
+func (c groupCluster) token(groups ...string) string { return c.tokenWithClaim(groups) }
+
+func (c groupCluster) tokenWithClaim(groups any) string {
 	claims := jwt.MapClaims{"sub": "ann", "iss": "idp", "aud": "kafka", "exp": time.Now().Add(time.Minute).Unix(), "groups": groups}
 	token, err := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(issuerKey())
 	testutil.Must(c.t, err)
@@ -108,6 +110,28 @@ func TestKafkaAndHTTPClientsAreAuthorizedByTheirGroups(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyDenialsMatchNamesWithCommasInAJoinedClaim(t *testing.T) {
+	withGroups(t, "groups", func(t *testing.T, c groupCluster) {
+		c.add(kadm.NewACLs().Topics("orders").Operations(kadm.OpRead).Allow("Group:Audit, EMEA").Deny("Group:Sales, EMEA"))
+		for _, test := range []struct {
+			claim   any
+			allowed bool
+		}{
+			{"billing,Sales, EMEA", false}, {"Sales, EMEA, billing", false}, {"a,Sales,EMEA,billing", false},
+			{"billing,Presales, EMEA", true}, {"Sales,billing,EMEA", true}, {[]string{"billing", "Sales", "EMEA", "x,Sales, EMEA"}, true},
+			{"Audit, EMEA", true}, {"a,Audit, EMEA", false},
+		} {
+			identity, err := c.brokers[1].Identify(Credentials{Token: c.tokenWithClaim(test.claim)})
+			testutil.Must(t, err)
+			action := identity.Action(netip.Addr{})
+			action.Operation, action.Resource, action.Name = kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "orders"
+			if got := c.brokers[1].Authorize(action, acl.Request{}); got != test.allowed {
+				t.Errorf("claim %q: allowed = %v, want %v", test.claim, got, test.allowed)
+			}
+		}
+	})
 }
 
 func TestForwardedRequestsAreAuthorizedByGroups(t *testing.T) {

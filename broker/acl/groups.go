@@ -3,6 +3,8 @@ package acl
 import (
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"odradek/broker/base/strset"
 )
 
@@ -19,14 +21,64 @@ func (t *Table) subjectsOf(a *Action) func(yield func(*subject) bool) {
 		if legacy := t.legacySubject(a); legacy != nil && !yield(legacy) {
 			return
 		}
-		for name := range a.Groups.All {
-			if group := t.subjects.Get(Principal{GroupType, name}); group != nil && !yield(group) {
-				return
-			}
+		if !t.eachGroup(a, func(_ string, group *subject) bool { return yield(group) }) {
+			return
 		}
 		if t.everyone != nil {
 			yield(t.everyone)
 		}
+	}
+}
+
+// eachGroup yields the name and the rules of each group that applies to an action's client, and
+// reports whether it got to the end. As an iterator within subjectsOf, it would allocate.
+func (t *Table) eachGroup(a *Action, yield func(string, *subject) bool) bool {
+	for name := range a.Groups.All {
+		if group := t.subjects.Get(Principal{GroupType, name}); group != nil && !yield(name, group) {
+			return false
+		}
+		if !isJoined(name) {
+			continue
+		}
+		for candidate, group := range t.commaGroups.All() {
+			if strings.Contains(name, group.joined) && !yield(candidate, &group.denied) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Joined returns the member of Action.Groups that stands for a string of names separated by commas.
+// A name may contain commas itself, so "ops,Sales, EMEA" may or may not include "Sales, EMEA". Deny
+// rules apply to every name that such a string may include. Allow rules don't.
+func Joined(names string) string {
+	parts := strings.Split(names, ",")
+	for i, part := range parts {
+		parts[i] = strings.TrimSpace(part)
+	}
+	return "," + strings.Join(parts, ",") + ","
+}
+
+func isJoined(name string) bool { return strings.HasPrefix(name, ",") }
+
+// commaGroup holds the deny rules of a group whose name contains a comma. It is immutable.
+type commaGroup struct {
+	joined string // the name, as Joined returns it
+	denied subject
+}
+
+// setCommaDenial adds or removes a deny rule of a group whose name contains a comma.
+func (t *Table) setCommaDenial(name string, resource kmsg.ACLResourceType, r rule, exists bool) {
+	group := commaGroup{joined: Joined(name)}
+	if old := t.commaGroups.Get(name); old != nil {
+		group = *old
+	}
+	group.denied.set(resource, r, exists)
+	if group.denied.count > 0 {
+		t.commaGroups = t.commaGroups.With(name, &group)
+	} else {
+		t.commaGroups = t.commaGroups.Without(name)
 	}
 }
 
@@ -47,13 +99,13 @@ func (t *Table) isSuper(a *Action) bool {
 // delegation token, would escape these rules, and must not be created.
 func (a *Authorizer) RestrictingGroup(client Action) (group Principal, found bool) {
 	table := a.table.Load()
-	for name := range client.Groups.All {
-		group = Principal{GroupType, name}
-		if s := table.subjects.Get(group); s != nil && s.denials > 0 {
-			return group, !table.isSuper(&client)
+	table.eachGroup(&client, func(name string, s *subject) bool {
+		if s.denials > 0 {
+			group, found = Principal{GroupType, name}, true
 		}
-	}
-	return Principal{}, false
+		return !found
+	})
+	return group, found && !table.isSuper(&client)
 }
 
 // groupsLoggedBytes limits the list of groups in a line of the audit log.
@@ -63,6 +115,9 @@ func formatGroups(groups strset.Set) string {
 	var names []string
 	size := 0
 	for name := range groups.All {
+		if isJoined(name) {
+			continue
+		}
 		size += len(name) + 1
 		if size > groupsLoggedBytes {
 			names = append(names, "…")

@@ -91,6 +91,8 @@ type Table struct {
 	acls     persistent.Map[metadata.ACL, struct{}]
 	subjects persistent.Map[Principal, *subject]
 	everyone *subject // nil if no ACL names User:*
+	// commaGroups repeats the deny rules of the groups with commas in their names; see Joined.
+	commaGroups persistent.Map[string, *commaGroup]
 }
 
 // resourceTypesMax is greater than every resource type number.
@@ -116,6 +118,7 @@ func Compile(options Options, acls []metadata.ACL) *Table {
 			}
 			return strings.Compare(a.Type, b.Type)
 		}),
+		commaGroups: persistent.New[string, *commaGroup](strings.Compare),
 	}
 	for _, user := range options.SuperUsers {
 		t.setSubject(user, &subject{super: true})
@@ -158,16 +161,24 @@ func (t *Table) set(acl metadata.ACL, exists bool) {
 	if old := t.subjects.Get(who); old != nil {
 		s = *old
 	}
-	s.rules[acl.ResourceType].set(compiled, exists)
+	s.set(acl.ResourceType, compiled, exists)
+	t.setSubject(who, &s)
+	if compiled.denies && who.Type == GroupType && strings.Contains(who.Name, ",") {
+		t.setCommaDenial(who.Name, acl.ResourceType, compiled, exists)
+	}
+}
+
+// set adds or removes a rule. s must not be shared yet.
+func (s *subject) set(resource kmsg.ACLResourceType, r rule, exists bool) {
+	s.rules[resource].set(r, exists)
 	change := -1
 	if exists {
 		change = 1
 	}
 	s.count += change
-	if compiled.denies {
+	if r.denies {
 		s.denials += change
 	}
-	t.setSubject(who, &s)
 }
 
 func (t *Table) setSubject(who Principal, s *subject) {

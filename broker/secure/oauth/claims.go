@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"odradek/broker/acl"
 	"odradek/broker/base/strset"
 )
 
@@ -13,9 +14,9 @@ const groupsMax = 500
 
 // groupsOf returns the groups in a token's claim, which is a list of names or a string of names
 // separated by commas. Such a string also counts as one name, because some providers send a user's
-// only group without a list, and LDAP names contain commas. Providers omit the claim for a user
-// without groups. A token whose groups can't all be read is an error, because a deny rule may apply
-// to one of the others.
+// only group without a list, and LDAP names contain commas. Deny rules apply to any other way to
+// split it as well (acl.Joined). Providers omit the claim for a user without groups. A token whose
+// groups can't all be read is an error, because a deny rule may apply to one of the others.
 func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 	if path == "" {
 		return strset.Set{}, nil
@@ -50,8 +51,8 @@ func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 	if len(names) > groupsMax {
 		return strset.Set{}, fmt.Errorf("the token's claim %s has %d groups, and at most %d are allowed", path, len(names), groupsMax)
 	}
-	if unsplit != "" {
-		names = append(names, unsplit)
+	if strings.Contains(unsplit, ",") {
+		names = append(names, unsplit, acl.Joined(unsplit))
 	}
 	return strset.Of(names...), nil
 }
