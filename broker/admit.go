@@ -5,9 +5,11 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"odradek/broker/config"
 	"odradek/broker/env"
+	"odradek/broker/protocol/clientload"
 	"odradek/broker/sasl"
 	"odradek/broker/secure"
 	"odradek/broker/server"
@@ -79,7 +81,19 @@ func (b *Broker) admit(c Credentials, usable func(config.Listener) bool) (admiss
 	if admitted := cmp.Or(certified, anonymous); admitted != nil {
 		return *admitted, nil
 	}
+	if rejected == ErrUnauthenticated && c.Token == "" {
+		b.countFailedLogin(c)
+	}
 	return admission{}, cmp.Or(rejected, unmet, ErrUnauthenticated)
+}
+
+// countFailedLogin reports a wrong password to doctor and the metrics, as a Kafka listener does.
+func (b *Broker) countFailedLogin(c Credentials) {
+	r := clientload.Rejection{Reason: clientload.FailedLogin, User: c.User, Host: "an unknown address"}
+	if c.Host.IsValid() {
+		r.Host = c.Host.String()
+	}
+	b.clients.Rejections.Add(r, time.Now())
 }
 
 // unmetCondition returns the reason why a client can't connect to a listener, or "" if it can.

@@ -118,13 +118,17 @@ func TestFailedLoginsAreCountedByUser(t *testing.T) {
 		} {
 			s.wantServed("with a wrong password", false, s.client(kgo.SeedBrokers("node1:9094"), kgo.SASL(mechanism)).SeedBrokers()[0])
 		}
+		// The registry and the console:
+		_, _ = s.brokers[1].Identify(Credentials{User: "reader", Password: "wrong"})
+		_, _ = s.brokers[1].Entrance(Credentials{User: "viewer", Password: "wrong"})
+		_, _ = s.brokers[1].Identify(Credentials{})
 		var users []string
 		for _, r := range s.brokers[1].clients.Rejections.Latest(time.Now()) {
 			if r.Reason == clientload.FailedLogin {
 				users = append(users, r.User)
 			}
 		}
-		if want := []string{"pat", "gone", "ann"}; !slices.Equal(users, want) {
+		if want := []string{"viewer", "reader", "pat", "gone", "ann"}; !slices.Equal(users, want) {
 			t.Errorf("got failed logins of %q, want %q", users, want)
 		}
 	})

@@ -57,7 +57,7 @@ type datedRejection struct {
 
 // Add counts one connection.
 func (t *Rejections) Add(r Rejection, now time.Time) {
-	r.ClientID, r.Count = truncate(r.ClientID), 1
+	r.ClientID, r.User, r.Count = truncate(r.ClientID), truncate(r.User), 1
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.totals == nil {
