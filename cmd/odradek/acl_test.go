@@ -83,12 +83,18 @@ func TestACLCommandFailsWithoutAuthorizer(t *testing.T) {
 func TestDenyWithoutEffectIsRejected(t *testing.T) {
 	t.Parallel()
 	const add = "acl add --topic t --allow-principal User:ann --deny-principal "
+	apply := func(denied string) string {
+		return "apply --execute " + writeTemp(t, "acls:\n  - {topic: t, principal: 'User:ann', allow: [read]}\n  - {topic: t, principal: '"+denied+"', deny: [read]}\n")
+	}
 	authorizer := brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
 	runSteps(t, brokertest.Start(t, authorizer, superUser), []step{
 		{line: add + "Group:temps", fails: true, want: "does not set sasl.oauthbearer.groups.claim.name"},
 		{line: add + "user:eve", fails: true, want: "must be User or Group"},
 		{line: add + "User:ANONYMOUS", fails: true, want: "super.users"},
+		{line: apply("Group:temps"), fails: true, want: "does not set sasl.oauthbearer.groups.claim.name"},
+		{line: apply("User:ANONYMOUS"), fails: true, want: "super.users"},
 		{line: "acl list", want: "!ann"},
+		{line: apply("User:eve"), want: "deny User:eve"},
 	})
 	runSteps(t, brokertest.Start(t, authorizer, superUser, brokertest.Set("sasl.oauthbearer.groups.claim.name", "groups")), []step{
 		{line: add + "Group:*", fails: true, want: "no wildcard"},

@@ -1,14 +1,12 @@
 package console
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"odradek/broker/config"
+	"odradek/broker/acl"
+	"odradek/internal/admin/acls"
 )
 
 // errLocksOut rejects a change that takes the user's own access. Someone who keeps it must make that
@@ -30,17 +28,6 @@ func (c *call) locksOut(before, after []rule) bool {
 	// Without any rule for the cluster, allow.everyone.if.no.acl.found may be what admits the user.
 	forCluster := func(r rule) bool { return r.Resource == "cluster" }
 	wasAllowed := count(before, true) > 0 || !slices.ContainsFunc(before, forCluster) && slices.ContainsFunc(after, forCluster)
-	return (count(after, false) > count(before, false) || wasAllowed && count(after, true) == 0) && !c.isSuperUser()
-}
-
-// isSuperUser reports whether the user is known to be in super.users.
-func (c *call) isSuperUser() bool {
-	brokers, err := c.admin.ListBrokers(c.Context())
-	if err != nil || len(brokers) == 0 {
-		return false
-	}
-	settings, _ := c.settings(kmsg.ConfigResourceTypeBroker, fmt.Sprint(brokers[0].NodeID)) // a super user may read them
-	return slices.ContainsFunc(settings, func(s setting) bool {
-		return s.Key == "super.users" && slices.Contains(config.SplitPrincipals(s.Value), "User:"+c.User)
-	})
+	return (count(after, false) > count(before, false) || wasAllowed && count(after, true) == 0) &&
+		!acls.IsSuperUser(c.Context(), c.client, acl.Principal{Type: "User", Name: c.User})
 }

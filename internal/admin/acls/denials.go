@@ -50,10 +50,23 @@ func whyNotDenied(principal acl.Principal, broker kadm.ResourceConfig) string {
 		return "there is no wildcard for groups; User:* matches every client"
 	case isGroup && !doctor.ReadsGroups(settings):
 		return fmt.Sprintf("node %s does not set %s", broker.Name, config.GroupsClaim)
-	case principal.Name != "*" && slices.Contains(config.SplitPrincipals(settings["super.users"]), principal.Type+":"+principal.Name):
+	case principal.Name != "*" && isSuperUserOn(broker, principal):
 		return fmt.Sprintf("it is in super.users on node %s", broker.Name)
 	}
 	return ""
+}
+
+// IsSuperUser reports whether a principal is known to be in super.users on every running broker.
+func IsSuperUser(ctx context.Context, client *kgo.Client, principal acl.Principal) bool {
+	brokers, err := authorizerSettings(ctx, client)
+	return err == nil && len(brokers) > 0 &&
+		!slices.ContainsFunc(brokers, func(b kadm.ResourceConfig) bool { return !isSuperUserOn(b, principal) })
+}
+
+func isSuperUserOn(broker kadm.ResourceConfig, principal acl.Principal) bool {
+	return slices.ContainsFunc(broker.Configs, func(c kadm.Config) bool {
+		return c.Key == "super.users" && slices.Contains(config.SplitPrincipals(c.MaybeValue()), principal.String())
+	})
 }
 
 // authorizerSettings returns the settings of each running broker. It returns none for Kafka, where a

@@ -61,7 +61,9 @@ func (p *planner) planACLs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.addACLs("create", sortedACLs(p.want.acls, have), func(ctx context.Context, batch []acls.Binding) error {
+	missing := sortedACLs(p.want.acls, have)
+	p.checkDenials(ctx, missing)
+	p.addACLs("create", missing, func(ctx context.Context, batch []acls.Binding) error {
 		_, err := acls.Create(ctx, p.Brokers, batch)
 		return err
 	})
@@ -82,6 +84,23 @@ func (p *planner) planACLs(ctx context.Context) error {
 		p.plan.Notes = append(p.plan.Notes, fmt.Sprintf("ACLs that are not in the file stay in effect (%d); --prune %s deletes them", len(unlisted), ACLs))
 	}
 	return nil
+}
+
+// checkDenials adds a problem if one of the sorted ACLs is a DENY that would have no effect.
+func (p *planner) checkDenials(ctx context.Context, sorted []acls.Binding) {
+	client, ok := p.Brokers.(*kgo.Client)
+	if !ok {
+		return // a single broker is only checked for changes that were already made
+	}
+	var principals []string
+	for _, b := range sorted {
+		if b.Permission == kmsg.ACLPermissionTypeDeny {
+			principals = append(principals, b.Principal)
+		}
+	}
+	if err := acls.CheckDenials(ctx, client, slices.Compact(principals)); err != nil {
+		p.plan.Problems = append(p.plan.Problems, err.Error())
+	}
 }
 
 // coversACL goes by the name of the ACL's resource. No prefix covers the cluster.
