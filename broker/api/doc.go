@@ -18,18 +18,26 @@
 // bench/counts has the bounds. docs/security.md lists the limits that affect applications. These
 // apply too:
 //
+//   - A string has at most 32,767 bytes. A request has one array element or tagged field for each KiB
+//     of queued.max.request.bytes, but may have 131,072 and never more than 1,048,576. More close the
+//     connection.
+//   - A configuration value has at most 32,767 bytes, and a decompressed record
+//     max.decompressed.message.bytes.
+//   - A request adds 100 denials to the audit log, and further ones at DEBUG.
 //   - A request that describes groups, offsets, transactions or producers, or changes a share
 //     group's offsets, may mention the same item 4 times. The response omits the others.
 //   - JoinGroup may have 100 protocols, each with 4 MiB of metadata. DescribeConfigs may name
 //     10,000 groups, and ListGroups and ListTransactions 1,000 filter values. More are an
 //     INVALID_REQUEST.
 //   - A topic name in Fetch has at most 249 bytes, and an error message is shortened to 32,767.
-//   - A regular expression is measured with its repetitions expanded. If it ignores case, its
-//     ranges may span about a million characters.
+//   - A regular expression is measured with its repetitions expanded. It may have 4 more
+//     instructions for each of its bytes, up to 100,000. If it ignores case, its ranges may span about
+//     a million characters.
 //   - A share session is closed if it has more than 1,000 partitions that don't exist or may not be
 //     read.
-//   - The tasks of a streams group read at most 250,000 partitions. One heartbeat creates internal
-//     topics until they have 1,000 partitions, and later ones create the others.
+//   - A streams group has at most 1,000 tasks more than its topics have partitions, and at most
+//     100,000. They read at most 250,000 partitions. One heartbeat creates internal topics until they
+//     have 1,000 partitions, and later ones create the others.
 //   - Compaction and lookups by time fail on a stored batch of more than 256 MiB, decompressed.
 //
 // Work that needs much memory waits for a slot:
