@@ -98,8 +98,8 @@ func (c *Cluster) SettingsAt(number int, at Duration) map[string]string {
 			}
 		}
 	}
-	if settings["group.share.record.lock.duration.ms"] != "" && settings[shareBackoffKey] == "" {
-		settings[shareBackoffKey] = "250" // like the locks, the default would outlast the run
+	if settings[shareBackoffKey] == "" {
+		settings[shareBackoffKey] = "250" // the default would outlast a run
 	}
 	for _, own := range c.Own {
 		if own.Node == number && own.From <= at {

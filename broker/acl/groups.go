@@ -37,7 +37,7 @@ func (t *Table) eachGroup(a *Action, yield func(string, *subject) bool) bool {
 		if group := t.subjects.Get(Principal{GroupType, name}); group != nil && !yield(name, group) {
 			return false
 		}
-		if !isJoined(name) {
+		if !strset.IsJoined(name) {
 			continue
 		}
 		for candidate, group := range t.commaGroups.All() {
@@ -49,28 +49,18 @@ func (t *Table) eachGroup(a *Action, yield func(string, *subject) bool) bool {
 	return true
 }
 
-// Joined returns the member of Action.Groups that stands for a string of names separated by commas.
-// A name may contain commas itself, so "ops,Sales, EMEA" may or may not include "Sales, EMEA". Deny
-// rules apply to every name that such a string may include. Allow rules don't.
-func Joined(names string) string {
-	parts := strings.Split(names, ",")
-	for i, part := range parts {
-		parts[i] = strings.TrimSpace(part)
-	}
-	return "," + strings.Join(parts, ",") + ","
-}
-
-func isJoined(name string) bool { return strings.HasPrefix(name, ",") }
-
 // commaGroup holds the deny rules of a group whose name contains a comma. It is immutable.
+//
+// A token with the string "ops,Sales, EMEA" may or may not name the group "Sales, EMEA". Deny rules
+// apply to every group that such a string may name. Allow rules don't.
 type commaGroup struct {
-	joined string // the name, as Joined returns it
+	joined string // the name, as strset.Joined returns it
 	denied subject
 }
 
 // setCommaDenial adds or removes a deny rule of a group whose name contains a comma.
 func (t *Table) setCommaDenial(name string, resource kmsg.ACLResourceType, r rule, exists bool) {
-	group := commaGroup{joined: Joined(name)}
+	group := commaGroup{joined: strset.Joined(name)}
 	if old := t.commaGroups.Get(name); old != nil {
 		group = *old
 	}
@@ -115,7 +105,7 @@ func formatGroups(groups strset.Set) string {
 	var names []string
 	size := 0
 	for name := range groups.All {
-		if isJoined(name) {
+		if strset.IsJoined(name) {
 			continue
 		}
 		size += len(name) + 1

@@ -91,7 +91,7 @@ type Table struct {
 	acls     persistent.Map[metadata.ACL, struct{}]
 	subjects persistent.Map[Principal, *subject]
 	everyone *subject // nil if no ACL names User:*
-	// commaGroups repeats the deny rules of the groups with commas in their names; see Joined.
+	// commaGroups repeats the deny rules of the groups with commas in their names.
 	commaGroups persistent.Map[string, *commaGroup]
 }
 

@@ -5,6 +5,7 @@ package strset
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 )
 
 // Set is a set of strings. The zero value is empty.
@@ -21,6 +22,19 @@ func Of(members ...string) Set {
 	}
 	return Set{string(encoded)}
 }
+
+// Joined returns a member that stands for a comma-separated list whose elements may contain commas
+// themselves. If the list may include an element, its Joined contains the element's Joined.
+func Joined(list string) string {
+	parts := strings.Split(list, ",")
+	for i, part := range parts {
+		parts[i] = strings.TrimSpace(part)
+	}
+	return "," + strings.Join(parts, ",") + ","
+}
+
+// IsJoined reports whether a member has the form that Joined returns.
+func IsJoined(member string) bool { return strings.HasPrefix(member, ",") }
 
 // IsEmpty reports whether the set has no members.
 func (s Set) IsEmpty() bool { return s.encoded == "" }

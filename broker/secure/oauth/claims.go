@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"odradek/broker/acl"
 	"odradek/broker/base/strset"
 )
 
@@ -15,7 +14,7 @@ const groupsMax = 500
 // groupsOf returns the groups in a token's claim, which is a list of names or a string of names
 // separated by commas. Such a string also counts as one name, because some providers send a user's
 // only group without a list, and LDAP names contain commas. Deny rules apply to any other way to
-// split it as well (acl.Joined). Providers omit the claim for a user without groups. A token whose
+// split it as well (strset.Joined). Providers omit the claim for a user without groups. A token whose
 // groups can't all be read is an error, because a deny rule may apply to one of the others.
 func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 	if path == "" {
@@ -52,7 +51,7 @@ func groupsOf(claims map[string]any, path string) (strset.Set, error) {
 		return strset.Set{}, fmt.Errorf("the token's claim %s has %d groups, and at most %d are allowed", path, len(names), groupsMax)
 	}
 	if strings.Contains(unsplit, ",") {
-		names = append(names, unsplit, acl.Joined(unsplit))
+		names = append(names, unsplit, strset.Joined(unsplit))
 	}
 	return strset.Of(names...), nil
 }
