@@ -138,6 +138,11 @@ func TestPlannedChangeOfLeaderKeepsRecordsWithAcksOne(t *testing.T) {
 				move(t.Context(), t, admin, []int32{2, 1, 3})
 			},
 		},
+		"maintenance": {change: func(t *testing.T, _ *firewalledCluster, admin *kadm.Client) {
+			responses, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: config.MaintenanceNodes, Value: new("1,3")}})
+			testutil.Must(t, err)
+			testutil.Must(t, responses[0].Err)
+		}},
 		"reassignment": {change: func(t *testing.T, _ *firewalledCluster, admin *kadm.Client) {
 			move(t.Context(), t, admin, []int32{2, 3})
 		}},

@@ -46,6 +46,7 @@ const (
 	ActMove          Action = "move"           // moves the replica on the first of Nodes to the log directory number Count
 	ActElect         Action = "elect"          // elects the preferred leader
 	ActDrain         Action = "drain"          // drains the first of Nodes, and undrains it after the duration
+	ActMaintain      Action = "maintain"       // puts the first of Nodes into maintenance for the duration
 	ActResetOffset   Action = "reset-offset"   // commits the offset Count for Group, without being a member
 	ActDeleteOffset  Action = "delete-offset"  // deletes the offset of Group
 	ActDeleteGroup   Action = "delete-group"   // deletes Group

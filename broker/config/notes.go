@@ -14,6 +14,8 @@ const (
 	PinnedTopic = "internal.placement.pinned"
 	// PinnedNodes, set for all brokers, lists the nodes that the balancer must leave as they are.
 	PinnedNodes = "internal.placement.pinned.nodes"
+	// MaintenanceNodes, set for all brokers, lists the nodes that lead only if no other node can.
+	MaintenanceNodes = "internal.maintenance.nodes"
 	// ThrottleUndo records the throttles that a command has set, and the values that they replaced.
 	ThrottleUndo = "internal.throttle.undo"
 	// BackupSeries, set for all brokers, distinguishes this cluster's backups from those of other
@@ -36,6 +38,8 @@ var topicNoteKeys = []Key{
 var brokerNoteKeys = []Key{
 	{Name: PinnedNodes, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
 		Doc: "Nodes to and from which the balancer moves no replicas. A manual reassignment that empties a node adds it."},
+	{Name: MaintenanceNodes, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
+		Doc: "Nodes that lead a partition only if no other replica can. odradek cluster maintenance sets it."},
 	{Name: ThrottleUndo, Type: String, Null: true, Importance: Low, Agreement: Own, Dynamic: true, Internal: true, Doc: throttleUndoDoc},
 	{Name: BackupSeries, Type: List, Importance: Low, Agreement: OfLeader, Dynamic: true, Internal: true,
 		Doc: "Random ID under which the cluster stores its backups. The first backup sets it."},
@@ -46,7 +50,7 @@ var brokerNoteKeys = []Key{
 }
 
 // Notes lists the names of all notes.
-var Notes = []string{PinnedTopic, PinnedNodes, ThrottleUndo, BackupSeries, RestoreSource, RestoreRunning}
+var Notes = []string{PinnedTopic, PinnedNodes, MaintenanceNodes, ThrottleUndo, BackupSeries, RestoreSource, RestoreRunning}
 
 // DescribeNotes describes the notes that are requested in names. set holds the resource's settings.
 // A note that is not set is described with a null value, so that the client can tell that this node
@@ -66,8 +70,8 @@ func DescribeNotes(scope Scope, source Source, set map[string]string, names []st
 	return entries
 }
 
-// ParsePinnedNodes returns the node IDs in a value of PinnedNodes. It ignores other items.
-func ParsePinnedNodes(value string) (ids []int32) {
+// ParseNodes returns the node IDs in a value of PinnedNodes or MaintenanceNodes. It ignores other items.
+func ParseNodes(value string) (ids []int32) {
 	parsed, _ := parseAs(List, value)
 	items, _ := parsed.([]string)
 	for _, item := range items {

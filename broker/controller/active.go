@@ -37,8 +37,9 @@ const (
 	reprobeInterval = 500 * time.Millisecond
 	// proposalRetry is the backoff after a proposal that Raft failed to commit.
 	proposalRetry = 50 * time.Millisecond
-	// keptCheckInterval is the least time between two scans for expired deleted topics.
-	keptCheckInterval = time.Second
+	// scanInterval is the least time between two scans for expired deleted topics, and for leaders in
+	// maintenance.
+	scanInterval = time.Second
 )
 
 // active is the active controller. It exists for as long as this node leads the quorum.
@@ -75,7 +76,7 @@ type active struct {
 	handovers   handovers
 
 	tokensChecked           time.Time // time of the last scan for expired delegation tokens
-	keptChecked             time.Time // time of the last scan for expired deleted topics
+	scannedAt               time.Time // see scanInterval
 	logs                    logReports
 	full, damaged, verified reportedReplicas
 	// reportedAt holds when each recent report arrived. Only the expensive assertions use it.
@@ -312,9 +313,10 @@ func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKe
 	a.guard(plan, func() { a.balancer.decide(plan, now) })
 	a.guard(plan, plan.RaiseMinISR)
 	a.guard(plan, plan.RaiseAboveUnknownLogs)
-	if now.Sub(a.keptChecked) >= keptCheckInterval {
-		a.keptChecked = now
+	if now.Sub(a.scannedAt) >= scanInterval {
+		a.scannedAt = now
 		a.guard(plan, plan.ExpireKeptTopics)
+		a.guard(plan, plan.Vacate)
 	}
 	if now.Sub(a.tokensChecked) > a.c.cfg.TokenCheckInterval {
 		a.guard(plan, func() { plan.DropExpiredTokens(now) })

@@ -52,7 +52,7 @@ func CheckForDriver(plan chaos.Plan, d *driver.Driver) error {
 			needs[s.Protocol+"-groups"] = true
 		}
 		needs[driver.ShareGroups] = needs[driver.ShareGroups] || a.Has(chaos.ActShare)
-		if slices.ContainsFunc([]chaos.Action{chaos.ActUndo, chaos.ActReplace, chaos.ActDrain}, a.Has) && !d.Has(driver.UndoAndDrain) {
+		if slices.ContainsFunc([]chaos.Action{chaos.ActUndo, chaos.ActReplace, chaos.ActDrain, chaos.ActMaintain}, a.Has) && !d.Has(driver.UndoAndDrain) {
 			return fmt.Errorf("the steps undo, replace and drain need %s, which the driver does not report; remove them from the activity", driver.UndoAndDrain)
 		}
 	}

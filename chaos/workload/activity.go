@@ -86,7 +86,12 @@ func (a *activity) perform(ctx context.Context, index int, s chaos.ActivityStep)
 		plan := chaos.ShareGroup{Name: s.Group, Topics: s.Topics, Pause: s.Pause, Release: 0.2, Reject: 0.1}
 		return runFor(ctx, p, s, func(ctx context.Context, _ *dialer) error { return ShareMember(ctx, p, plan, seed) })
 	case chaos.ActDrain:
-		return a.drain(ctx, s)
+		o := &operate.Operation{Client: a.client}
+		drain := func(ctx context.Context, node int32) error { _, err := o.Drain(ctx, node); return err }
+		return temporarily(ctx, s, drain, o.Undrain)
+	case chaos.ActMaintain:
+		o := &operate.Operation{Client: a.client}
+		return temporarily(ctx, s, o.StartMaintenance, o.EndMaintenance)
 	case chaos.ActRecreate, chaos.ActUndo, chaos.ActReplace:
 		return a.topics[s.Topics[0]].replace(ctx, s)
 	case chaos.ActDeleteRecords:
@@ -98,14 +103,15 @@ func (a *activity) perform(ctx context.Context, index int, s chaos.ActivityStep)
 	return nil
 }
 
-// drain makes one attempt to drain a node, which it abandons at the end of the step. It then undrains the node.
-func (a *activity) drain(ctx context.Context, s chaos.ActivityStep) error {
-	operation, node := &operate.Operation{Client: a.client}, int32(s.Nodes[0])
+// temporarily makes one attempt at an operation on a node, which it abandons at the end of the step. It
+// then undoes the operation.
+func temporarily(ctx context.Context, s chaos.ActivityStep, do, undo func(context.Context, int32) error) error {
+	node := int32(s.Nodes[0])
 	limited, cancel := context.WithTimeout(ctx, s.For.D())
 	defer cancel()
-	_, _ = operation.Drain(limited, node) // The cluster may have too few other nodes.
+	_ = do(limited, node) // The cluster may have too few other nodes.
 	<-limited.Done()
-	return passing.Repeat(ctx, retryBackoffMax, func() error { return operation.Undrain(ctx, node) })
+	return passing.Repeat(ctx, retryBackoffMax, func() error { return undo(ctx, node) })
 }
 
 // The records of an activity have activityKeys keys, and that fraction of them are tombstones.

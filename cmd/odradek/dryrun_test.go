@@ -223,7 +223,7 @@ func stateOfCluster(t *testing.T, cluster *brokertest.Cluster) string {
 	defer client.Close()
 	c, err := operate.Survey(ctx, client)
 	if err == nil {
-		err = c.LoadPins(ctx)
+		err = c.LoadMarks(ctx)
 	}
 	if err != nil {
 		t.Fatal(err)

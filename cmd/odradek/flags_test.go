@@ -77,7 +77,7 @@ var probes = []probe{
 // unprobed matches the commands that start processes, or that need more than one healthy node: other
 // nodes, a second cluster, an object store, a data directory, a Compose file or an open transaction.
 var unprobed = regexp.MustCompile(`^odradek (backup|bench|chaos|check|container-network|doctor|import-compose|log|mirror|mutants|restore|secure|serve|sim|user --rotate|` +
-	`cluster (balance|decommission|down|drain|node|pin|replace|unpin|unthrottle|up|upgrade finalize)|` +
+	`cluster (balance|decommission|down|drain|maintenance|node|pin|replace|unpin|unthrottle|up|upgrade finalize)|` +
 	`quorum (\w+-controller|mark-\w+|recover|unregister)|transactions (abort|describe|force-terminate))( |$)`)
 
 // connectionFlags are implemented once for all commands, and have tests of their own.

@@ -101,7 +101,7 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 		o.elected[p] = o.elected[p] || o.requestsElection(at, before)
 		elected := o.elected[p] && slices.Index(line.Replicas, line.Leader) == 0
 		yielded := o.damaged && o.tiered[p] // to a replica that can upload the records again
-		if known && line.Leader != before.Leader && !restored && !moved && !elected && !yielded && at > o.from {
+		if known && line.Leader != before.Leader && !restored && !moved && !elected && !yielded && !o.maintains(at, before.Leader) && at > o.from {
 			o.lost(at, "%s: %d replaced leader %d, which was running and reachable", p, line.Leader, before.Leader)
 		}
 		o.leaders[key] = line
@@ -109,11 +109,19 @@ func (o *Offices) Take(node string, at clock.Time, line guest.Line) {
 }
 
 // requestsElection reports whether a step has asked for a partition's preferred leader. A drain does so for
-// the partitions that it moves.
+// the partitions that it moves, and the end of a maintenance for those that return.
 func (o *Offices) requestsElection(at clock.Time, line guest.Line) bool {
 	return slices.ContainsFunc(o.steps, func(s chaos.ActivityStep) bool {
 		return clock.Time(s.At) <= at && (s.Do == chaos.ActElect && s.Topics[0] == line.Topic && s.Partition == int(line.Partition) ||
-			s.Do == chaos.ActDrain && slices.Contains(line.Replicas, int32(s.Nodes[0])))
+			s.Do == chaos.ActDrain && slices.Contains(line.Replicas, int32(s.Nodes[0])) ||
+			s.Do == chaos.ActMaintain && line.Replicas[0] == int32(s.Nodes[0]))
+	})
+}
+
+// maintains reports whether a step has put a node into maintenance.
+func (o *Offices) maintains(at clock.Time, node int32) bool {
+	return slices.ContainsFunc(o.steps, func(s chaos.ActivityStep) bool {
+		return clock.Time(s.At) <= at && s.Do == chaos.ActMaintain && int32(s.Nodes[0]) == node
 	})
 }
 

@@ -35,10 +35,11 @@ func (p *Plan) IsCalm() bool {
 	return true
 }
 
-// AllUp reports whether every registered broker is unfenced and not shutting down.
+// AllUp reports whether every registered broker is unfenced, and neither shutting down nor in maintenance.
 func (p *Plan) AllUp() bool {
+	resting := inMaintenance(p.Image())
 	for id, broker := range p.Image().Brokers {
-		if broker.Serves() && !p.Image().Active(id) {
+		if broker.Serves() && (!p.Image().Active(id) || resting.has(id)) {
 			return false
 		}
 	}

@@ -288,7 +288,7 @@ func (p *Plan) UnregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.Unregis
 	p.add(&metadata.RemoveBrokerRecord{ID: broker.ID, Epoch: broker.Epoch})
 	p.leave(broker.ID, departure{})
 	p.uncordon(broker.ID)
-	p.unpinNode(broker.ID)
+	p.unlistNode(broker.ID)
 	p.forgetVoter(broker.ID)
 	return resp
 }

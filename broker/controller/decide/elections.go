@@ -66,6 +66,9 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 		if partition.Leader == partition.Replicas[0] {
 			return failf(kerr.ElectionNotNeeded, "%s-%d is led by its preferred leader %d", name, index, partition.Leader)
 		}
+		if inMaintenance(p.Image()).has(partition.Replicas[0]) {
+			return failf(kerr.PreferredLeaderNotAvailable, "Preferred leader %d of %s-%d is in maintenance", partition.Replicas[0], name, index)
+		}
 		if p.postponesPreferred(topic, index) {
 			return failf(kerr.PreferredLeaderNotAvailable, "Preferred leader %d of %s-%d may lack records that leader %d has acknowledged with acks=1; try again",
 				partition.Replicas[0], name, index, partition.Leader)
@@ -92,14 +95,14 @@ func (p *Plan) electOne(electionType int8, name string, index int32) *failure {
 // many it moved. It leaves those that wait for a handover.
 func (p *Plan) Rebalance() int {
 	defer p.expect(effect.rebalanced)()
-	moved := 0
+	moved, resting := 0, inMaintenance(p.Image())
 	for topic := range p.Image().AllTopics() {
 		for index, partition := range topic.Partitions {
 			preferred := partition.Replicas[0]
 			if partition.Leader == preferred || !slices.Contains(partition.ISR, preferred) || !p.Image().Active(preferred) || p.full(topic, partition)(preferred) {
 				continue
 			}
-			if p.postponesPreferred(topic, int32(index)) {
+			if resting.has(preferred) || p.postponesPreferred(topic, int32(index)) {
 				continue
 			}
 			c := p.change(topic, partition)

@@ -76,7 +76,8 @@ func (e effect) canLead(c partitionEffect, node int32) bool {
 
 // canPrefer reports whether a preferred election must succeed.
 func (e effect) canPrefer(c partitionEffect) bool {
-	return e.canLead(c, c.old.Replicas[0]) && !e.settings.awaitsHandover(e.before, c.topic, c.index, c.old.Replicas[:1])
+	return e.canLead(c, c.old.Replicas[0]) && !inMaintenance(e.after).has(c.old.Replicas[0]) &&
+		!e.settings.awaitsHandover(e.before, c.topic, c.index, c.old.Replicas[:1])
 }
 
 // keepsOthersInSync reports whether all ISR members but node are still in the ISR, unless they are
@@ -139,7 +140,7 @@ func distrusted(selected func(metadata.UUID, int32, *metadata.Partition) bool) f
 // grown is the postcondition of Plan.growTopic.
 func grown(name string, goal int) func(effect) string {
 	return func(e effect) string {
-		usable, reached := placeable(e.before).where(e.before.Active), true
+		usable, reached := placeable(e.before).where(inService(e.before)), true
 		defect := e.everyPartition(fmt.Sprintf("the replication goal %d of %s", goal, name), func(c partitionEffect) bool {
 			if c.topic.Name != name {
 				return c.unchanged()

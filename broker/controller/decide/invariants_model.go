@@ -39,7 +39,7 @@ type partitionModel struct {
 	old                        *metadata.Partition
 	replicas, adding, removing nodeSet
 	isr, elr                   nodeSet
-	lostDisk                   nodeSet
+	lostDisk, resting          nodeSet
 	// held lists the replicas that a reassignment must not remove yet.
 	held nodeSet
 
@@ -81,6 +81,7 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 	impaired := func(node int32) bool { return p.settings.Full != nil && p.settings.Full(node, topic.ID, index) }
 	m := &partitionModel{
 		old: old, replicas: c.replicas, adding: c.adding, removing: c.removing, isr: c.targetISR, lostDisk: c.lostDisk,
+		resting:    inMaintenance(image).minus(nodeSet{old.Leader}),
 		minISR:     int(settings.MinInsyncReplicas),
 		hasELR:     image.Features[metadata.EligibleLeaderReplicas] > 0,
 		unclean:    c.requested || settings.UncleanLeaderElection && c.election != electPreferred,
@@ -160,6 +161,9 @@ func (m *partitionModel) electable() (nodeSet, leaderSource) {
 	if inSync := m.isr.where(m.usable); len(inSync) > 0 {
 		if healthy := inSync.minus(inSync.where(m.avoided)); len(healthy) > 0 {
 			inSync = healthy
+			if working := healthy.minus(m.resting); len(working) > 0 {
+				inSync = working
+			}
 		}
 		switch {
 		case m.preferred && inSync.has(m.replicas[0]):

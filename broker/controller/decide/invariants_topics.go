@@ -41,7 +41,7 @@ func isEven(counts map[int32]int, nodes nodeSet) bool {
 // placement checks new partitions against the guarantees of the function place.
 func (e effect) placement(partitions []*metadata.Partition, factor int) string {
 	nodes := placeable(e.before)
-	active := nodes.where(e.before.Active)
+	active := nodes.where(inService(e.before))
 	racks, leaders, successors := countRacks(e.before, active), map[int32]int{}, map[int32]map[int32]int{}
 	for _, partition := range partitions {
 		replicas := nodeSet(partition.Replicas)

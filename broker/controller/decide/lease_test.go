@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/health"
 )
@@ -97,7 +98,11 @@ func TestPlannedChangeWaitsUntilTheSuccessorHasTheTail(t *testing.T) {
 	tail := func(copiedBy ...int32) Tails { return Tails{{"t", 0}: copiedBy} }
 	changes := map[string]func(p *Plan){
 		"leader balance": func(p *Plan) { p.Rebalance() },
-		"election":       func(p *Plan) { p.ElectLeaders(kmsg.NewPtrElectLeadersRequest()) },
+		"maintenance": func(p *Plan) {
+			p.setNodes(config.MaintenanceNodes, []int32{1, 3})
+			p.Vacate()
+		},
+		"election": func(p *Plan) { p.ElectLeaders(kmsg.NewPtrElectLeadersRequest()) },
 		"reassignment": func(p *Plan) {
 			p.reassign("t", 0, []int32{2}, true)
 			p.assignOne(2, p.Image().Topic("t").ID, 0, VerifiedDirectory)

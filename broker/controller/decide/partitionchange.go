@@ -67,7 +67,10 @@ type partitionChange struct {
 	acceptable func(node int32) bool
 	// full reports whether a node's replica is out of disk space. Such a replica leads only if no
 	// other ISR member can.
-	full     func(node int32) bool
+	full func(node int32) bool
+	// resting lists the nodes in maintenance, apart from the current leader. They come after the other
+	// ISR members that have disk space.
+	resting  []int32
 	election election
 	// targetISR is the requested ISR, in any order. It must be a subset of replicas.
 	targetISR []int32
@@ -250,7 +253,8 @@ func (c *partitionChange) elect(lastKnown int32) (leader int32, unclean bool) {
 	if c.election == electPreferred {
 		candidates[0], candidates[1] = candidates[1], candidates[0]
 	}
-	for _, isr := range [][]int32{c.withDiskSpace(c.isr), c.isr} {
+	withSpace := c.withDiskSpace(c.isr)
+	for _, isr := range [][]int32{without(withSpace, c.resting), withSpace, c.isr} {
 		for _, node := range candidates {
 			if slices.Contains(isr, node) && c.acceptable(node) {
 				return node, false
@@ -310,6 +314,7 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 		noELR:      p.Image().FeatureLevel(metadata.EligibleLeaderReplicas) == 0,
 		acceptable: p.Image().Active,
 		full:       p.full(topic, partition),
+		resting:    without(inMaintenance(p.Image()), []int32{partition.Leader}),
 		election:   electAny,
 		targetISR:  partition.ISR,
 		replicas:   partition.Replicas,

@@ -31,7 +31,7 @@ func isTopicPinned(image *metadata.Image, name string) bool {
 }
 
 func pinnedNodes(image *metadata.Image) []int32 {
-	return config.ParsePinnedNodes(image.Config(allBrokers)[config.PinnedNodes])
+	return config.ParseNodes(image.Config(allBrokers)[config.PinnedNodes])
 }
 
 // isPlanned reports whether a reassignment comes from package balance, and not from an operator's
@@ -77,7 +77,7 @@ func (p *Plan) updateNodePins(manual, other replicaGains) {
 			}
 		}
 	}
-	p.setPinnedNodes(pinned)
+	p.setNodes(config.PinnedNodes, pinned)
 }
 
 // countReplicas counts the replicas that nodes will have when all reassignments are complete.
@@ -96,19 +96,21 @@ func countReplicas(image *metadata.Image) (byNode map[int32]int, total int) {
 	return byNode, total
 }
 
-// unpinNode removes the pin of an unregistered node, because another node may get its ID.
-func (p *Plan) unpinNode(id int32) {
-	p.setPinnedNodes(without(pinnedNodes(p.Image()), []int32{id}))
+// unlistNode ends the pin and the maintenance of an unregistered node, because another node may get its ID.
+func (p *Plan) unlistNode(id int32) {
+	p.setNodes(config.PinnedNodes, without(pinnedNodes(p.Image()), []int32{id}))
+	p.setNodes(config.MaintenanceNodes, without(inMaintenance(p.Image()), []int32{id}))
 }
 
-func (p *Plan) setPinnedNodes(ids []int32) {
+// setNodes sets a note that lists nodes.
+func (p *Plan) setNodes(key string, ids []int32) {
 	slices.Sort(ids)
-	if ids = slices.Compact(ids); slices.Equal(ids, pinnedNodes(p.Image())) {
+	if ids = slices.Compact(ids); slices.Equal(ids, config.ParseNodes(p.Image().Config(allBrokers)[key])) {
 		return
 	}
 	items := make([]string, len(ids))
 	for i, id := range ids {
 		items[i] = strconv.Itoa(int(id))
 	}
-	p.add(&metadata.ConfigRecord{Resource: allBrokers, Key: config.PinnedNodes, Value: strings.Join(items, ","), Remove: len(ids) == 0})
+	p.add(&metadata.ConfigRecord{Resource: allBrokers, Key: key, Value: strings.Join(items, ","), Remove: len(ids) == 0})
 }

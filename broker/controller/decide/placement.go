@@ -18,8 +18,8 @@ import (
 // alternating between racks. A partition's other replicas are assigned round-robin too, or by
 // placeAcrossRacks if there are several racks.
 //
-// A fenced node gets a replica only if there are too few active nodes, and is never the preferred
-// leader. Cordoned nodes get no replicas.
+// A node that is fenced or in maintenance gets a replica only if there are too few other nodes, and is
+// never the preferred leader. Cordoned nodes get no replicas.
 func place(image *metadata.Image, count int, replicationFactor int, random *rand.Rand) ([][]int32, *failure) {
 	active, fenced := byRack(image, true), byRack(image, false)
 	if len(active) == 0 {
@@ -104,12 +104,13 @@ func extend(replicas []int32, racks map[string]bool, n int, pools ...[]*metadata
 	return replicas
 }
 
-// byRack lists either the active or the inactive nodes that accept new replicas, interleaved by
-// rack.
+// byRack lists the nodes that accept new replicas, interleaved by rack: either those that are in
+// service, or the others.
 func byRack(image *metadata.Image, active bool) []*metadata.Broker {
 	var nodes []*metadata.Broker
+	serves := inService(image)
 	for _, id := range slices.Sorted(maps.Keys(image.Brokers)) {
-		if broker := image.Brokers[id]; broker.Serves() && !broker.Cordoned && image.Active(id) == active {
+		if broker := image.Brokers[id]; broker.Serves() && !broker.Cordoned && serves(id) == active {
 			nodes = append(nodes, broker)
 		}
 	}

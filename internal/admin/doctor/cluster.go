@@ -39,6 +39,8 @@ type Cluster struct {
 	// Level is the cluster's metadata.version, and Newest is the highest version that all nodes
 	// support.
 	Level, Newest int16
+	// Maintenance lists the nodes in maintenance.
+	Maintenance []int32
 	// Unknown lists the parts of the snapshot that could not be queried, each with the reason.
 	Unknown []string
 	// Skipped lists the parts of the snapshot that were not queried, because the query needs a node
@@ -167,7 +169,7 @@ type Transaction struct {
 var clusterChecks = []func(*Cluster) []Finding{
 	noController, unhealthyNodes, replicasWithoutBroker, noLeader, stalledPartitions, belowMinInsync, underReplicated, downNodes, leftThrottles,
 	failedDirs, fullDirs, scarceBudgets, rejectedClients, failingLogins, ineffectiveACLs, lostVoters, cutVoters, certificates, hangingTransactions, stuckMoves, abandonedGroups, groupsAhead, unreadRecords,
-	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, ignoredSettings, unfinishedUpgrade,
+	inconsistentSettings, clockSkew, uncheckedParts, fewReplicas, minInsyncOfOne, uncleanElections, quorumSize, openListeners, cordoned, inMaintenance, ignoredSettings, unfinishedUpgrade,
 	unfinishedRestore, reportedProblems, blockedGroups, stuckMembers, skippedGroups, stalledMirrors, deletedTopics, displacedTopics,
 }
 

@@ -126,6 +126,14 @@ func cordoned(c *Cluster) (found []Finding) {
 	return found
 }
 
+func inMaintenance(c *Cluster) (found []Finding) {
+	for _, node := range c.Maintenance {
+		found = append(found, Finding{Advice, fmt.Sprintf("node %d is in maintenance, and leads only where no other node can", node),
+			fmt.Sprintf("When the work is done: odradek cluster maintenance %d --undo", node)})
+	}
+	return found
+}
+
 // certificateWarning is how long before its expiry a certificate should be replaced.
 const certificateWarning = 30 * 24 * time.Hour
 

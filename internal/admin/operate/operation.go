@@ -217,7 +217,7 @@ func (o *Operation) survey(ctx context.Context, required ...int32) (c *Cluster, 
 		if c, err = Survey(ctx, o.Client); err != nil {
 			return err
 		}
-		return c.LoadPins(ctx)
+		return c.LoadMarks(ctx)
 	})
 	if err != nil {
 		return nil, err

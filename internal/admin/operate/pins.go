@@ -15,10 +15,11 @@ import (
 	"odradek/broker/config"
 )
 
-// LoadPins loads the pins, which exclude topics and nodes from the controller's balancer.
-func (c *Cluster) LoadPins(ctx context.Context) error {
+// LoadMarks loads the pins, which exclude topics and nodes from the controller's balancer, and which
+// nodes are in maintenance.
+func (c *Cluster) LoadMarks(ctx context.Context) error {
 	topics := c.topics()
-	described, err := describeConfigs(ctx, c.source, append(topics, brokerDefaults), config.PinnedTopic, config.PinnedNodes)
+	described, err := describeConfigs(ctx, c.source, append(topics, brokerDefaults), config.PinnedTopic, config.PinnedNodes, config.MaintenanceNodes)
 	if err != nil {
 		return err
 	}
@@ -29,17 +30,18 @@ func (c *Cluster) LoadPins(ctx context.Context) error {
 		}
 	}
 	_, c.supportsPins = described[brokerDefaults][config.PinnedNodes]
-	if value := described[brokerDefaults].own(brokerDefaults, config.PinnedNodes); value != nil {
-		for _, id := range config.ParsePinnedNodes(*value) {
-			if n := c.Node(id); n != nil {
-				n.Pinned = true
-			}
-		}
+	lists := func(key string, node int32) bool {
+		value := described[brokerDefaults].own(brokerDefaults, key)
+		return value != nil && slices.Contains(config.ParseNodes(*value), node)
+	}
+	for i := range c.Nodes {
+		n := &c.Nodes[i]
+		n.Pinned, n.Maintenance = lists(config.PinnedNodes, n.ID), lists(config.MaintenanceNodes, n.ID)
 	}
 	return nil
 }
 
-// PinnedNodes returns the IDs of the pinned nodes. LoadPins must have been called.
+// PinnedNodes returns the IDs of the pinned nodes. LoadMarks must have been called.
 func (c *Cluster) PinnedNodes() (ids []int32) {
 	for _, n := range c.Nodes {
 		if n.Pinned {
@@ -86,11 +88,16 @@ func (c *Cluster) SetPins(ctx context.Context, client *kgo.Client, pinned bool, 
 }
 
 func pinNode(ctx context.Context, client *kgo.Client, id int32, pinned bool) error {
-	change := configChange{Name: config.PinnedNodes, Op: kmsg.IncrementalAlterConfigOpSubtract, Value: kmsg.StringPtr(strconv.Itoa(int(id)))}
-	if pinned {
+	return explainPinError(listNode(ctx, client, config.PinnedNodes, id, pinned))
+}
+
+// listNode adds a node to a note that lists nodes, or removes it.
+func listNode(ctx context.Context, client *kgo.Client, key string, id int32, listed bool) error {
+	change := configChange{Name: key, Op: kmsg.IncrementalAlterConfigOpSubtract, Value: kmsg.StringPtr(strconv.Itoa(int(id)))}
+	if listed {
 		change.Op = kmsg.IncrementalAlterConfigOpAppend
 	}
-	return explainPinError(alterConfigs(ctx, client, brokerDefaults, change))
+	return alterConfigs(ctx, client, brokerDefaults, change)
 }
 
 var errNoPins = errors.New("the active controller runs a release without pins")

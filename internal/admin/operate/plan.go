@@ -199,8 +199,11 @@ func (pl *planner) addMoves(ctx context.Context, plan *Plan) error {
 	if plan.Node != noNode {
 		plan.Stuck = moves.Stuck
 	}
-	if len(plan.Stuck) > 0 && (plan.Unregister || len(moves.Moves) == 0) {
+	if len(plan.Stuck) > 0 && plan.Unregister {
 		return refuse("%s", reasons(plan.Stuck))
+	}
+	if len(plan.Stuck) > 0 && len(moves.Moves) == 0 {
+		return refuse("%s. To move only the leaderships, run odradek cluster maintenance %d", reasons(plan.Stuck), plan.Node)
 	}
 	if err != nil {
 		return err
@@ -237,17 +240,22 @@ func (c *Cluster) checkLastCopies(node int32) error {
 			names = append(names, p.Name())
 		}
 	}
-	if len(names) > stuckShown {
-		names = append(names[:stuckShown], fmt.Sprintf("%d more", len(names)-stuckShown))
-	}
 	switch {
 	case n.Up || len(names) == 0:
 		return nil
 	case n.NoBroker:
-		return refuse("node %d is not a broker and may have the only complete copy of %s; start it with the broker role first", node, strings.Join(names, ", "))
+		return refuse("node %d is not a broker and may have the only complete copy of %s; start it with the broker role first", node, abbreviate(names))
 	}
 	return refuse("node %d is down and may have the only complete copy of %s; start it first. If it is permanently lost, "+
-		"elect leaders without its records; odradek doctor prints the commands", node, strings.Join(names, ", "))
+		"elect leaders without its records; odradek doctor prints the commands", node, abbreviate(names))
+}
+
+// abbreviate joins the first names, and counts the others.
+func abbreviate(names []string) string {
+	if len(names) > stuckShown {
+		names = append(names[:stuckShown:stuckShown], fmt.Sprintf("%d more", len(names)-stuckShown))
+	}
+	return strings.Join(names, ", ")
 }
 
 // require rejects IDs of nodes that are not in the cluster.

@@ -38,7 +38,7 @@ type Cluster struct {
 	// Voters lists the voters of the metadata quorum. Only Inspect sets it, and only if the queried
 	// node reports which voters it can reach.
 	Voters []Voter `json:"voters,omitempty"`
-	// PinnedTopics are the topics that the balancer does not move, by name. LoadPins sets them.
+	// PinnedTopics are the topics that the balancer does not move, by name. LoadMarks sets them.
 	PinnedTopics []string `json:"pinned_topics,omitempty"`
 	// Quorum is the active controller's description of the metadata quorum, or nil.
 	Quorum *QuorumState `json:"-"`
@@ -75,8 +75,10 @@ type Node struct {
 	// NoBroker is set if the node is assigned replicas but is not registered as a broker. It is a
 	// controller-only node if Quorum is set, and unregistered otherwise.
 	NoBroker bool `json:"no_broker,omitempty"`
-	// Pinned is set if the node is excluded from automatic balancing. LoadPins sets it.
+	// Pinned is set if the node is excluded from automatic balancing. LoadMarks sets it.
 	Pinned bool `json:"pinned,omitempty"`
+	// Maintenance is set if the node leads only where no other node can. LoadMarks sets it.
+	Maintenance bool `json:"maintenance,omitempty"`
 	// Quorum is the node's role in the metadata quorum: leader, voter, observer, or empty if
 	// unknown.
 	Quorum   string `json:"quorum"`
@@ -404,7 +406,7 @@ func (c *Cluster) planned(leaving ...int32) (nodes []balance.Node, partitions []
 			continue // Balance moves the replicas of unknown nodes away.
 		}
 		nodes = append(nodes, balance.Node{
-			ID: n.ID, Rack: n.Rack, Total: n.Total, Used: n.Used, Closed: !n.Up || n.Cordoned, Leaving: slices.Contains(leaving, n.ID),
+			ID: n.ID, Rack: n.Rack, Total: n.Total, Used: n.Used, Closed: !n.Up || n.Cordoned || n.Maintenance, Leaving: slices.Contains(leaving, n.ID),
 			LastResort: n.Pinned,
 		})
 	}

@@ -87,7 +87,7 @@ func TestDrainRestoresOwnThrottles(t *testing.T) {
 		if after := throttles(ctx, t, o); !slices.Equal(after, own) {
 			t.Errorf("after the drain: got %q, want %q", after, own)
 		}
-		if c := survey(ctx, t, o); c.LoadPins(ctx) != nil || len(c.PinnedTopics)+len(c.PinnedNodes()) > 0 {
+		if c := survey(ctx, t, o); c.LoadMarks(ctx) != nil || len(c.PinnedTopics)+len(c.PinnedNodes()) > 0 {
 			t.Errorf("the drain has pinned topics %v and nodes %v, want none", c.PinnedTopics, c.PinnedNodes())
 		}
 	})

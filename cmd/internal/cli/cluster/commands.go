@@ -7,7 +7,7 @@ import "github.com/spf13/cobra"
 // Subcommands returns the subcommands of `odradek cluster` that operate a running cluster.
 func Subcommands() []*cobra.Command {
 	return []*cobra.Command{
-		statusCommand(), balanceCommand(), drainCommand(), decommissionCommand(), replaceCommand(),
+		statusCommand(), balanceCommand(), maintenanceCommand(), drainCommand(), decommissionCommand(), replaceCommand(),
 		clusterPinCommand(), clusterUnpinCommand(), upgradeCommand(),
 	}
 }

@@ -97,7 +97,7 @@ func examineWithin(ctx context.Context, client *kgo.Client, isEncrypted bool, ti
 		{"some topics or settings", false, e.permissions},
 		{"the settings of topics", false, e.topicSettings},
 		{"replication throttles", cluster.Controller < 0, e.throttles},
-		{"unfinished restores", false, e.restore},
+		{"unfinished restores and maintenance", false, e.notes},
 		{"the topics on full disks", false, e.diskUsage},
 		{"deleted topics", false, e.deletedTopics},
 		{"ACLs", false, e.acls},
@@ -311,8 +311,9 @@ func (e *examination) topicSettings(ctx context.Context) error {
 	return err
 }
 
-func (e *examination) restore(ctx context.Context) error {
-	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeBroker, []string{""}, []string{config.RestoreSource, config.RestoreRunning})
+func (e *examination) notes(ctx context.Context) error {
+	keys := []string{config.RestoreSource, config.RestoreRunning, config.MaintenanceNodes}
+	resources, err := e.describe(ctx, e.cluster.Source(), kmsg.ConfigResourceTypeBroker, []string{""}, keys)
 	for _, r := range resources {
 		for _, c := range r.Configs {
 			switch value := cmdutil.Deref(c.Value); c.Name {
@@ -320,6 +321,8 @@ func (e *examination) restore(ctx context.Context) error {
 				e.snapshot.Restore.Source = value
 			case config.RestoreRunning:
 				e.snapshot.Restore.BlocksTopics = value == "true"
+			case config.MaintenanceNodes:
+				e.snapshot.Maintenance = config.ParseNodes(value)
 			}
 		}
 	}

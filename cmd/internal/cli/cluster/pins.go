@@ -57,7 +57,7 @@ func pinCommand(command *cobra.Command, pinned bool) *cobra.Command {
 			ctx := command.Context()
 			c, err := operate.Survey(ctx, client)
 			if err == nil {
-				err = c.LoadPins(ctx)
+				err = c.LoadMarks(ctx)
 			}
 			if err != nil {
 				return err

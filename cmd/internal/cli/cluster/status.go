@@ -66,7 +66,7 @@ func inspectStatus(ctx context.Context, client *kgo.Client, timeout time.Duratio
 	if err := c.LoadDisks(ctx, client); err != nil {
 		return nil, err
 	}
-	return c, c.LoadPins(ctx)
+	return c, c.LoadMarks(ctx)
 }
 
 // listedMax is the maximum number of partitions or topics that the text output lists.
@@ -170,6 +170,8 @@ func nodeState(n *operate.Node) string {
 		return "unreachable"
 	case !n.Up:
 		return "down"
+	case n.Maintenance:
+		return "maintenance"
 	case n.Cordoned && n.Replicas == 0:
 		return "drained"
 	case n.Cordoned:
