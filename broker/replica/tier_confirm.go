@@ -19,7 +19,9 @@ import (
 //
 // The leader does that before it advances its local start. A follower that watches this happen
 // relies on it, so that each record is normally downloaded once. Any other follower confirms the
-// records itself: it may have been away, or its leader may never have had them.
+// records itself: it may have been away, or its leader may never have had them. So does each follower
+// the first time that a leader deletes records, because the two may not share the store. If its URL
+// names a directory on each machine's own disk, the leader's machine would have the only copy.
 //
 // A follower puts a lost object back if it has exactly its batches. Only a leader can replace one by
 // other batches, so a leader that lacks the lost records yields to an in-sync replica that has them.
@@ -95,7 +97,8 @@ func (tr *tiering) followedStart(leaderStart, accepted int64) int64 {
 	now := time.Now()
 	watched := now.Sub(c.answeredAt[1]) < watchedTimeMax && accepted >= c.leaderStart
 	c.leaderStart, c.answeredAt = leaderStart, [2]time.Time{now, c.answeredAt[0]}
-	if watched || leaderStart > tr.highWatermark {
+	sharesStore := c.confirmer != nil && c.confirmer.HasConfirmed()
+	if watched && sharesStore || leaderStart > tr.highWatermark {
 		return leaderStart
 	}
 	return tr.confirmedStart(leaderStart)

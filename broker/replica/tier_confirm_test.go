@@ -48,6 +48,21 @@ func TestLeaderRepairsTheTierBeforeItDeletesLocalRecords(t *testing.T) {
 	})
 }
 
+func TestFollowerKeepsRecordsThatOnlyTheLeadersStoreHas(t *testing.T) {
+	testTiered(t, 2, func(c *cluster) {
+		c.nodes[2].stop()
+		c.store = &store.Memory{}
+		c.nodes[2].start()
+		c.settings.Tiering.Local.Bytes = 1
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b", "c", "d")
+		c.flush(1)
+		time.Sleep(2 * time.Minute)
+		c.wantLocal(1, 3, 4)
+		c.wantLocal(2, 0, 4)
+	})
+}
+
 // The new leader has started at the end of the tier, so it has never confirmed the earlier records.
 func TestFollowerPutsTheLastCopyBack(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {

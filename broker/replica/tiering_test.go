@@ -214,11 +214,13 @@ func TestFollowerWithOutdatedTier(t *testing.T) {
 	testTiered(t, 2, func(c *cluster) {
 		c.settings.Tiering.Local.Bytes = 1
 		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b")
+		c.flush(1) // the follower finds that it shares the leader's store
 		c.nodes[2].metadataPaused.Store(true)
-		c.produceEach(1, "a", "b", "c")
+		c.produceEach(1, "c", "d")
 		c.flush(1)
-		c.wantLocal(2, 2, 3)
-		if got := c.consumerFetch(2, 0); got.Err != nil || got.PreferredReadReplica != 1 || got.LogStartOffset != 0 {
+		c.wantLocal(2, 3, 4)
+		if got := c.consumerFetch(2, 2); got.Err != nil || got.PreferredReadReplica != 1 || got.LogStartOffset != 0 {
 			c.t.Errorf("the follower returned %+v, want a redirect to node 1 and the log start offset 0", got)
 		}
 	})
@@ -321,14 +323,14 @@ func TestInterruptedRestartIsRepeated(t *testing.T) {
 func TestNodeWithoutAStore(t *testing.T) {
 	testTiered(t, 3, func(c *cluster) {
 		c.settings.Retention = TopicRetention{Delete: true, Limits: cleaner.Retention{Ms: -1, Bytes: -1}}
+		c.create(topicID, 1, 2)
+		c.produceEach(1, "a", "b", "c")
+		c.offload(1)
 		c.store = nil
 		c.nodes[2].stop()
 		c.nodes[2].start()
 		c.nodes[3].stop()
 		c.nodes[3].start()
-		c.create(topicID, 1, 2)
-		c.produceEach(1, "a", "b", "c")
-		c.offload(1)
 
 		c.update(func(p *metadata.Partition) { p.Replicas = []int32{1, 2, 3} })
 		time.Sleep(2 * time.Second)

@@ -119,6 +119,13 @@ func (c *Confirmer) Confirm(t metadata.Tier, from, to int64) int64 {
 	return confirmed
 }
 
+// HasConfirmed reports whether the last attempt has found any records intact.
+func (c *Confirmer) HasConfirmed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.last.from < c.last.to
+}
+
 // Failure returns why the records at an offset could not be confirmed, or nil. It is a *Loss if the
 // store lacks them. Objects of an earlier Tier than t may have been replaced, and don't count.
 func (c *Confirmer) Failure(t metadata.Tier, offset int64) error {

@@ -71,11 +71,15 @@ func TestClusterMovesToAnEmptyBucket(t *testing.T) {
 func TestFollowersRelyOnTheLeadersConfirmation(t *testing.T) {
 	runTiered(t, 3, func(c *tieredCluster) {
 		c.create([]int32{1, 2, 3}, offloading...)
-		c.produce(0, 5)
-		c.awaitLocalRecords(2, "data", 1)
-		c.awaitLocalRecords(3, "data", 1)
-		time.Sleep(time.Second)
-		if got := c.store.segmentReads.Load(); got != 4 {
+		offload := func(from, to int64) (downloads int64) {
+			c.produce(from, to)
+			time.Sleep(3 * time.Second)
+			c.awaitLocalRecords(2, "data", 1)
+			c.awaitLocalRecords(3, "data", 1)
+			return c.store.segmentReads.Swap(0)
+		}
+		offload(0, 2) // the followers find that they share the leader's store
+		if got := offload(2, 6); got != 4 {
 			c.t.Errorf("the replicas downloaded %d segments, want each of the 4 once", got)
 		}
 	}, brokertest.Set("remote.log.manager.task.interval.ms", "500"))
