@@ -29,6 +29,8 @@ const (
 	DirTruncated
 	// DirKept holds the log of a deleted topic for as long as it can be restored: "…-kept".
 	DirKept
+	// DirErased is what remains of such a log if its disk space was needed: "…-erased".
+	DirErased
 )
 
 const (
@@ -43,7 +45,7 @@ const (
 )
 
 // asideSuffixes maps each kind other than DirCurrent and DirOther to its name suffix.
-var asideSuffixes = map[DirKind]string{DirFuture: FutureSuffix, DirStray: StraySuffix, DirDeleted: DeletedSuffix, DirTruncated: "-truncated", DirKept: "-kept"}
+var asideSuffixes = map[DirKind]string{DirFuture: FutureSuffix, DirStray: StraySuffix, DirDeleted: DeletedSuffix, DirTruncated: "-truncated", DirKept: "-kept", DirErased: "-erased"}
 
 // ParseDirName parses the name of a directory. For kinds other than DirCurrent, the topic may have
 // been truncated to fit the name limit.

@@ -22,8 +22,8 @@ func list(disk env.Disk, dir string) ([]string, error) {
 	}), err
 }
 
-// stateOf returns "stray", "future", "truncated" or "kept" for a partition directory whose log is
-// not in normal use, and "" otherwise.
+// stateOf returns "stray", "future", "truncated", "kept" or "erased" for a partition directory whose
+// log is not in normal use, and "" otherwise.
 func stateOf(dir string) string {
 	switch kind, _, _ := commitlog.ParseDirName(path.Base(dir)); kind {
 	case commitlog.DirStray:
@@ -34,6 +34,8 @@ func stateOf(dir string) string {
 		return "truncated"
 	case commitlog.DirKept:
 		return "kept"
+	case commitlog.DirErased:
+		return "erased"
 	}
 	return ""
 }

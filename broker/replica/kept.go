@@ -17,7 +17,7 @@ import (
 
 // While the metadata keeps a deleted topic (see package kept), its logs are closed, and renamed to
 // end in "-kept". A restored replica renames its log back. A node may erase a kept log at any time
-// without telling the controller: after a restore it reports the loss, as for any missing log.
+// without telling the controller (erased.go): after a restore it reports the loss, as for any missing log.
 
 const (
 	// keptCheckInterval is how often the free space is checked while there are kept logs.
@@ -32,10 +32,13 @@ const (
 type keptLogs struct {
 	mu   sync.Mutex // acquired last
 	logs map[partitionKey]asideLog
+	// erased holds the partitions of the erased logs, by directory.
+	erased map[string]partitionKey
 	// closing holds the last removed replica of each partition, until its log is in logs.
 	closing  map[partitionKey]*location
 	watching bool
-	// hosted holds the partitions of deleted topics for which this process has had a replica or a log.
+	// hosted holds the partitions of deleted topics for which this process has had a replica, a log,
+	// or the mark of an erased one.
 	hosted map[partitionKey]bool
 	// atStart holds the number of partitions of each existing or kept topic in the first image. It does not change.
 	atStart map[metadata.UUID]int32
@@ -131,6 +134,11 @@ func (m *Manager) addKept(key partitionKey, log asideLog) {
 	m.kept.mu.Lock()
 	defer m.kept.mu.Unlock()
 	m.kept.logs[key] = log
+	m.watchKept()
+}
+
+// watchKept starts the periodic checks, unless they run. m.kept.mu is held.
+func (m *Manager) watchKept() {
 	if !m.kept.watching {
 		m.kept.watching = true
 		m.scheduleKeptCheck()
@@ -248,7 +256,7 @@ func (m *Manager) keepUncreated(img *metadata.Image, delta *metadata.Delta) {
 		topic := kept.Find(img, id)
 		for index := range topic.Partitions() {
 			l := &location{identity: identity{m, topic.Name(), id, index}, deleted: make(chan struct{})}
-			if d, _ := m.kept.locate(l.key()); d != nil || working < 0 || !topic.IsKept() || l.mayHaveErased() || !slices.Contains(topic.Partition(index).Replicas, m.cfg.NodeID) {
+			if d, _ := m.kept.locate(l.key()); d != nil || working < 0 || !topic.IsKept() || l.hadLog() || !slices.Contains(topic.Partition(index).Replicas, m.cfg.NodeID) {
 				continue
 			}
 			l.dataDir = m.dirs[working]
@@ -275,11 +283,10 @@ func (l *location) createKept() {
 	m.addKept(l.key(), asideLog{dataDir: l.dataDir, dir: dir})
 }
 
-// mayHaveErased reports whether a missing log of a restored partition may have been erased. That requires a
-// process that had the log, and knew of the deletion. If none had it, the node learned of the partition
-// only with its deletion, or stopped before it could create the log. If none knew, and the machine lost
-// power, the log was empty and had not been synced.
-func (l *location) mayHaveErased() bool {
+// hadLog reports whether a missing log of a restored partition is lost: this node has erased it, or an
+// operator has deleted it. Otherwise the node learned of the partition only with its deletion, stopped
+// before it could create the log, or lost power before the empty log was synced.
+func (l *location) hadLog() bool {
 	cfg := &l.manager.cfg
 	if hosted := l.manager.kept.hasHosted(l.key()); hosted || l.index >= l.manager.kept.atStart[l.topicID] {
 		return hosted
@@ -288,7 +295,7 @@ func (l *location) mayHaveErased() bool {
 		return true
 	}
 	intact := cfg.Intact && !slices.ContainsFunc(cfg.Dirs, func(d LogDir) bool { return d.Torn })
-	return l.index < cfg.KnownPartitions[l.topicID] && (intact || cfg.KnownDeletions[l.topicID])
+	return l.index < cfg.KnownPartitions[l.topicID] && intact
 }
 
 // reclaimKept gives the partition's kept log, if there is one, the partition's name, which is free.
@@ -314,14 +321,14 @@ func (l *location) reclaimKept() (reclaimed bool, err error) {
 	return true, l.dataDir.root.sync()
 }
 
-// scheduleKeptCheck runs eraseKept periodically for as long as there are kept logs.
+// scheduleKeptCheck runs eraseKept periodically for as long as there are kept or erased logs.
 func (m *Manager) scheduleKeptCheck() {
 	time.AfterFunc(keptCheckInterval, func() {
 		m.spawn(func() {
 			m.eraseKept()
 			m.kept.mu.Lock()
 			defer m.kept.mu.Unlock()
-			if m.kept.watching = len(m.kept.logs) > 0; m.kept.watching {
+			if m.kept.watching = len(m.kept.logs)+len(m.kept.erased) > 0; m.kept.watching {
 				m.scheduleKeptCheck()
 			}
 		})
@@ -338,10 +345,15 @@ func (m *Manager) eraseKept() {
 	if !started {
 		return
 	}
-	erase := func(key partitionKey, reason string) {
+	obsolete := func(key partitionKey) bool {
+		return !kept.Find(img, key.topicID).IsKept() && m.ctx.Err() == nil && !m.hosts(img.TopicByID(key.topicID).Partition(key.index))
+	}
+	m.removeErased(obsolete)
+	remove := func(_ partitionKey, log asideLog) error { return commitlog.RemoveDir(m.cfg.Disk, log.dir) }
+	erase := func(key partitionKey, how func(partitionKey, asideLog) error, reason string) {
 		if log, ok := m.kept.take(key); ok {
 			log.dataDir.checkpoint.take(idName(key))
-			if err := commitlog.RemoveDir(m.cfg.Disk, log.dir); err != nil {
+			if err := how(key, log); err != nil {
 				m.cfg.Logger.Warn("erasing a deleted topic's log failed", "dir", log.dir, "error", err)
 				return
 			}
@@ -352,8 +364,8 @@ func (m *Manager) eraseKept() {
 	for key, log := range logs {
 		if kept.Find(img, key.topicID).IsKept() {
 			byDir[log.dataDir] = append(byDir[log.dataDir], key)
-		} else if m.ctx.Err() == nil && !m.hosts(img.TopicByID(key.topicID).Partition(key.index)) {
-			erase(key, "it is no longer kept")
+		} else if obsolete(key) {
+			erase(key, remove, "it is no longer kept")
 			m.kept.forgetHosted(img, key)
 		}
 	}
@@ -367,7 +379,7 @@ func (m *Manager) eraseKept() {
 			return cmp.Or(cmp.Compare(kept.Find(img, a.topicID).DeletedMs(), kept.Find(img, b.topicID).DeletedMs()), cmp.Compare(logs[a].dir, logs[b].dir))
 		})
 		for i := 0; i < len(keys) && (!short || d.isShortOfSpace()); i++ {
-			erase(keys[i], "the disk space is needed")
+			erase(keys[i], m.eraseForSpace, "the disk space is needed")
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"odradek/broker/base/testutil"
 	"odradek/broker/metadata"
 	"odradek/broker/metadata/metadatatest"
 	"odradek/broker/protocol/kept"
@@ -50,19 +51,17 @@ func TestLogIsKeptIfItsTopicIsDeletedBeforeItIsCreated(t *testing.T) {
 // If a log counts as erased although it was not, a partition that the node was to lead can stay offline.
 func TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen(t *testing.T) {
 	for name, test := range map[string]struct {
-		created                          int32 // partitions whose logs an earlier process had created
-		knewDeletion, intact, torn, want bool
+		created            int32 // partitions whose logs an earlier process had created
+		intact, torn, want bool
 	}{
-		"away from the creation to the deletion":           {0, false, true, false, false},
-		"stopped before it had created the log":            {0, true, true, false, false},
-		"lost power before the deletion":                   {1, false, false, false, false},
-		"lost power, and the next start was interrupted":   {1, false, true, true, false},
-		"lost power after the deletion":                    {1, true, false, false, true},
-		"lost the log while it was down, without a reboot": {1, false, true, false, true},
+		"stopped before it had created the log":            {0, true, false, false},
+		"lost power":                                       {1, false, false, false},
+		"lost power, and the next start was interrupted":   {1, true, true, false},
+		"lost the log while it was down, without a reboot": {1, true, false, true},
 	} {
 		testCluster(t, 1, func(c *cluster) {
 			cfg := &c.nodes[1].manager.cfg
-			cfg.KnownPartitions, cfg.KnownDeletions, cfg.Intact = map[metadata.UUID]int32{topicID: test.created}, map[metadata.UUID]bool{topicID: test.knewDeletion}, test.intact
+			cfg.KnownPartitions, cfg.Intact = map[metadata.UUID]int32{topicID: test.created}, test.intact
 			cfg.Dirs[0].Torn = test.torn
 			c.nodes[1].manager.kept.atStart = map[metadata.UUID]int32{topicID: 1}
 			c.keep(&metadata.Topic{ID: topicID, Name: "t", Partitions: []*metadata.Partition{{Replicas: []int32{1}}}})
@@ -72,6 +71,29 @@ func TestMissingLogCountsAsErasedOnlyIfItMayHaveBeen(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestErasureOfALogSurvivesAPowerLoss(t *testing.T) {
+	testCluster(t, 1, func(c *cluster) {
+		n := c.nodes[1]
+		c.create(topicID, 1)
+		c.produce(1, -1, "a", 1).want(t, nil)
+		c.deleteAndKeep(topicID)
+		c.settle()
+		key := partitionKey{topicID, 0}
+		log, _ := n.manager.kept.take(key)
+		testutil.Must(t, n.manager.eraseForSpace(key, log))
+		n.crash(true)
+		n.start()
+		c.settle()
+		n.wantEntries("data/t-0.ID-erased", "data")
+
+		n.manager.cfg.KnownPartitions, n.manager.cfg.Intact = map[metadata.UUID]int32{topicID: 1}, false
+		c.create(topicID, 1)
+		if !n.manager.hosted(topicID, 0).restored {
+			t.Error("the log does not count as erased")
+		}
+	})
 }
 
 // A node can learn of a partition's creation and deletion in one image.

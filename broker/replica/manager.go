@@ -62,9 +62,6 @@ type ManagerConfig struct {
 	// KnownPartitions, if set, holds the number of partitions of each existing or kept topic in the previous
 	// process's metadata log, as of the version from CreatedThrough. Other partitions need not have logs.
 	KnownPartitions map[metadata.UUID]int32
-	// KnownDeletions, if set, holds the kept and restored topics at the end of that log. The previous
-	// process can't have kept, and then erased, the logs of any others.
-	KnownDeletions map[metadata.UUID]bool
 	// MetadataReplaced, if set, reports whether the node no longer has the metadata under which its logs
 	// were written. The quorum may have lost that metadata too (reused.go).
 	MetadataReplaced func() bool
@@ -256,7 +253,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		futures:    make(map[partitionKey][]asideLog),
 		leaderless: newLeaderless(),
 		led:        make(ledIndex),
-		kept:       keptLogs{logs: map[partitionKey]asideLog{}, closing: map[partitionKey]*location{}},
+		kept:       keptLogs{logs: map[partitionKey]asideLog{}, closing: map[partitionKey]*location{}, erased: map[string]partitionKey{}},
 
 		leaderlessEpochs: make(map[partitionKey]int32),
 	}

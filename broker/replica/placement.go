@@ -56,12 +56,12 @@ func (m *Manager) mayBeLog(dir string) bool {
 	return err != nil || found.Used
 }
 
-// findAside identifies the partitions of the stray, future and kept logs in a data directory.
+// findAside identifies the partitions of the stray, future, kept and erased logs in a data directory.
 // Logs without a readable topic ID are left unchanged.
 func (m *Manager) findAside(d *logDir, names []string) {
 	for _, name := range names {
 		kind, _, index := commitlog.ParseDirName(name)
-		if kind != commitlog.DirStray && kind != commitlog.DirFuture && kind != commitlog.DirKept {
+		if kind != commitlog.DirStray && kind != commitlog.DirFuture && kind != commitlog.DirKept && kind != commitlog.DirErased {
 			continue
 		}
 		dir := d.path + "/" + name
@@ -78,6 +78,11 @@ func (m *Manager) findAside(d *logDir, names []string) {
 			m.cfg.Logger.Warn("topic of a log is unknown: leaving the log unchanged", "dir", dir, "error", errors.Join(err, lookErr))
 		case kind == commitlog.DirKept:
 			m.addKept(key, log)
+		case kind == commitlog.DirErased:
+			m.addErased(key, dir)
+			if err := emptyErased(m.cfg.Disk, dir); err != nil { // a crash may have interrupted that
+				m.cfg.Logger.Warn("erasing a deleted topic's log failed", "dir", dir, "error", err)
+			}
 		case kind == commitlog.DirStray:
 			m.strays[key] = append(m.strays[key], log)
 		default:

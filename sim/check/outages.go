@@ -45,7 +45,7 @@ func (c *Cluster) PermittedOutage(p history.Partition) oracle.Excuse {
 }
 
 // lostEmptyLog reports whether a restored partition has no records and no eligible replica, after a
-// fault that may have removed an empty log. Its node can't tell that log from an erased one (docs/undo.md).
+// fault that may have removed an empty log. Its node may not be able to tell that log from a deleted one.
 func (c *Cluster) lostEmptyLog(p history.Partition) bool {
 	line := c.View.partitions[p].line
 	hasRecords := func(node int32) bool { return logEnd(c.localSegments(c.Brokers[node-1], p)) > 0 }

@@ -82,7 +82,7 @@ func classifyEntry(disk env.Disk, snapshot *doctor.Data, name string) error {
 	case commitlog.DirStray:
 		snapshot.Strays = append(snapshot.Strays, name)
 		return nil
-	case commitlog.DirFuture, commitlog.DirDeleted, commitlog.DirTruncated, commitlog.DirKept:
+	case commitlog.DirFuture, commitlog.DirDeleted, commitlog.DirTruncated, commitlog.DirKept, commitlog.DirErased:
 		return nil
 	}
 	snapshot.Quorum = snapshot.Quorum || name == quorumLog
