@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
-	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 	"odradek/broker/record"
 	"odradek/broker/replica"
@@ -27,6 +26,7 @@ import (
 // Further produce requests that have already arrived on the connection are handled in the same
 // call, so that small batches for one partition share a write. For a busy producer, the server waits
 // for them (server.Call.Following). Requests from a mirror take a separate path: see routeProduce.
+// During an undo, a request may wait: see produce_hold.go.
 //
 //	v8   per-record errors, such as a missing key in a compacted topic (KIP-467)
 //	v10  NOT_LEADER_OR_FOLLOWER includes the current leader and its address (KIP-951)
@@ -37,11 +37,23 @@ func (h *Handler) produce(ctx context.Context, c call, req *kmsg.ProduceRequest)
 	var few [1]*pendingProduce
 	requests, parts := few[:0], []producedPart(nil)
 	for {
+		img := h.Controller.Image()
+		held, closes := h.checkHolds(ctx, c, req, img)
+		if held != "" && !closes {
+			h.startAppends(requests, parts)
+			requests, parts = nil, nil
+			h.awaitRelease(ctx, c, req, held)
+			img, closes = h.Controller.Image(), req.Acks != 0
+		}
+		if closes {
+			c.Disconnect(errHeld)
+			break
+		}
 		p := newPendingProduce(h, c, req)
 		if err := h.checkProduce(c, req); err != nil {
 			p.rejectAll(err)
 		} else {
-			parts = p.collectParts(ctx, parts)
+			parts = p.collectParts(ctx, img, parts)
 			requests = append(requests, p)
 		}
 		if c.meter != nil || req.TransactionID != nil || len(parts) >= coalescedPartsMax {
@@ -55,6 +67,11 @@ func (h *Handler) produce(ctx context.Context, c call, req *kmsg.ProduceRequest)
 		}
 		c, req = h.callOf(next), next.Request.(*kmsg.ProduceRequest)
 	}
+	h.startAppends(requests, parts)
+}
+
+// startAppends appends the parts that were collected from the requests.
+func (h *Handler) startAppends(requests []*pendingProduce, parts []producedPart) {
 	h.appends.run(len(parts), func() { appendAll(parts, len(requests) > 1) })
 	for _, p := range requests {
 		p.allStarted()
@@ -63,8 +80,8 @@ func (h *Handler) produce(ctx context.Context, c call, req *kmsg.ProduceRequest)
 
 // collectParts validates each partition of the request and appends the data of the valid ones to
 // parts. For an invalid partition, it records the error as that partition's result.
-func (p *pendingProduce) collectParts(ctx context.Context, parts []producedPart) []producedPart {
-	c, req, img := p.call, p.req, p.h.Controller.Image()
+func (p *pendingProduce) collectParts(ctx context.Context, img *metadata.Image, parts []producedPart) []producedPart {
+	c, req := p.call, p.req
 	if req.TransactionID != nil {
 		p.verify(ctx, img)
 	}
@@ -82,7 +99,7 @@ func (p *pendingProduce) collectParts(ctx context.Context, parts []producedPart)
 				topicErr = kerr.UnknownTopicID // the producer looks up the name again
 			}
 		}
-		held := topicErr == nil && kept.IsHeld(img, topic.Name) && c.ClientID != changes.AppendClientID
+		held := topicErr == nil && isHeld(img, c, topic.Name)
 		for i := range req.Topics[t].Partitions {
 			at := p.next
 			p.next++

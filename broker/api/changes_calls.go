@@ -60,7 +60,9 @@ func (h *Handler) changesCall(ctx context.Context, c call, op backuprpc.Operatio
 	case op == changes.OpReplace && img.Level() < metadata.Level46:
 		err = callErrorf(kerr.UnsupportedVersion, "a topic can be replaced once the upgrade is finalized (odradek cluster upgrade finalize)")
 	case op == changes.OpHold && json.Unmarshal(body, &target) == nil:
-		err = h.changeHold(ctx, c, target)
+		if err = h.changeHold(ctx, c, target); err == nil {
+			result = h.undos.producersOf(target.Name)
+		}
 	case op == changes.OpDestination && json.Unmarshal(body, &target) == nil:
 		result, err = h.describeDestination(c, img, target)
 	case slices.Contains([]backuprpc.Operation{changes.OpRestore, changes.OpErase, changes.OpReplace, changes.OpAppended, changes.OpClaim}, op) && json.Unmarshal(body, &target) == nil:

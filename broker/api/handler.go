@@ -145,6 +145,7 @@ type Handler struct {
 	pastReads     sync.Mutex
 	commitHints   commitHints
 	skips         skips
+	undos         undoWatch
 	// historyReads serializes queries of the history, each of which may decode all of it.
 	historyReads sync.Mutex
 	// pendingReplicas is the sum of all unsettled partitionCharges.

@@ -63,14 +63,15 @@ func (l *Log) Append(a Admitted, leaderEpoch int32, guard Guard) (AppendInfo, er
 	if a.err != nil {
 		return AppendInfo{}, a.err
 	}
-	if known, ok, err := l.producers.checkBatches(a, guard); err != nil || ok {
+	resumedAt := l.resumedAt()
+	if known, ok, err := l.producers.checkBatches(a, guard, resumedAt); err != nil || ok {
 		if ok {
 			err = l.audit.checkDuplicate(a, known)
 		}
 		known.LogStartOffset = l.startOffset
 		return known, err
 	}
-	if err := l.audit.checkAdmission(a); err != nil {
+	if err := l.audit.checkAdmission(a, resumedAt); err != nil {
 		return AppendInfo{}, err
 	}
 	set := l.assign(a.batches, leaderEpoch, a.cfg, nowMs)
@@ -78,6 +79,15 @@ func (l *Log) Append(a Admitted, leaderEpoch int32, guard Guard) (AppendInfo, er
 		return AppendInfo{}, err
 	}
 	return l.info(set), nil
+}
+
+// resumedAt returns the offset at which Options.ResumedEpoch starts, or 0. The caller holds writer.
+func (l *Log) resumedAt() int64 {
+	if l.producers.resumedEpoch <= 0 {
+		return 0
+	}
+	_, end := l.epochs.endOffset(min(l.producers.resumedEpoch-1, l.epochs.last()), l.active().nextOffset)
+	return max(end, 0)
 }
 
 // assign writes offsets and the leader epoch into validated batches.

@@ -96,6 +96,9 @@ type Options struct {
 	// Recreated is for the log of a topic whose name was in use before. Its first batch may have any
 	// sequence number, because producers do not notice that their topic was deleted.
 	Recreated bool
+	// ResumedEpoch, if positive, is the first leader epoch after a time in which the producers may have
+	// written to another log. A producer whose last batch is older may continue with any sequence number.
+	ResumedEpoch int32
 	// SetAside, if set, may move segment files out of the log before Open deletes them because they
 	// follow a hole that a power loss can explain. They have intact records in [start, end).
 	SetAside func(files []string, start, end int64) error

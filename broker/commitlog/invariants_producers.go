@@ -257,17 +257,18 @@ type admissionModel struct {
 	epoch            int16
 	coordinatorEpoch int32
 	nextSequence     int32
-	anySequence      bool // the log does not know the producer
+	anySequence      bool // the log does not know the producer, or its latest batches
 	inTransaction    bool
 }
 
-func admissionOf(p *producer) admissionModel {
+func admissionOf(p *producer, resumedAt int64) admissionModel {
 	if p == nil {
 		return admissionModel{epoch: record.NoProducerEpoch, coordinatorEpoch: -1, anySequence: true}
 	}
 	m := admissionModel{p.epoch, p.coordinatorEpoch, 0, p.epoch == record.NoProducerEpoch, p.txnFirstOffset >= 0}
 	if p.count > 0 {
 		m.nextSequence = (p.batches[p.count-1].lastSequence + 1) & math.MaxInt32
+		m.anySequence = m.anySequence || p.batches[p.count-1].lastOffset < resumedAt
 	}
 	return m
 }
@@ -293,7 +294,7 @@ func (m *admissionModel) admits(b batchInfo, from Origin) bool {
 
 // checkAdmission checks the batches that validation and checkBatches have accepted, if the
 // expensive assertions are on. The caller holds writer.
-func (au *audit) checkAdmission(a Admitted) error {
+func (au *audit) checkAdmission(a Admitted, resumedAt int64) error {
 	if !invariant.Expensive() {
 		return nil
 	}
@@ -309,7 +310,7 @@ func (au *audit) checkAdmission(a Admitted) error {
 		}
 		m, ok := producers[b.producerID]
 		if !ok {
-			m = admissionOf(au.producers.producers[b.producerID])
+			m = admissionOf(au.producers.producers[b.producerID], resumedAt)
 		}
 		if before := m; !m.admits(b, a.from) {
 			return au.violated("commitlog/admission", "batch %+v was accepted from a producer with state %+v", b, before)

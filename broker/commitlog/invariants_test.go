@@ -64,7 +64,7 @@ func TestAssertionsFindWrongState(t *testing.T) {
 			return err
 		}},
 		{"admission", func(*Log) {}, func(l *Log) error {
-			return l.audit.checkAdmission(l.Admit(batchOf(t, 1, idempotent(3, 3, 2)), OriginClient))
+			return l.audit.checkAdmission(l.Admit(batchOf(t, 1, idempotent(3, 3, 2)), OriginClient), 0)
 		}},
 		{"segment-rolls", func(l *Log) { l.active().sealed = true }, appendOne},
 		{"synced-is-durable", func(l *Log) { l.active().syncedSize = l.active().size }, func(l *Log) error { return l.Sync(12) }},

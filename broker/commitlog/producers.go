@@ -53,6 +53,11 @@ func (p *producer) lastSequence() int32 {
 	return p.batches[p.count-1].lastSequence
 }
 
+// pausedBefore reports whether the producer has batches, and all are before an offset.
+func (p *producer) pausedBefore(offset int64) bool {
+	return p.count > 0 && p.batches[p.count-1].lastOffset < offset
+}
+
 // duplicate returns the remembered batch with the same epoch and sequence numbers, if there is one.
 func (p *producer) duplicate(batch record.Batch) (producerBatch, bool) {
 	if batch.ProducerEpoch() != p.epoch {

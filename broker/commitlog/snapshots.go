@@ -30,10 +30,11 @@ type producerStore struct {
 	audit  *audit
 
 	producerState
-	snapshots []int64                // their offsets, sorted; changed under syncLock
-	verifying map[int64]verification // by producer id
-	guards    Guard                  // the last Guard that BeginVerification issued
-	recreated bool                   // see Options.Recreated
+	snapshots    []int64                // their offsets, sorted; changed under syncLock
+	verifying    map[int64]verification // by producer id
+	guards       Guard                  // the last Guard that BeginVerification issued
+	recreated    bool                   // see Options.Recreated
+	resumedEpoch int32                  // see Options.ResumedEpoch
 }
 
 // smallSnapshotBytes is the size up to which every segment gets a snapshot: about 100 producers.

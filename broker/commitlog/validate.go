@@ -122,7 +122,7 @@ func validate(batch record.Batch, from Origin, cfg *Config) error {
 // checkBatches validates the producer epochs and sequences of the batches without changing any
 // state. If they are all duplicates, ok is true and known has their original offsets. A mix of
 // duplicates and new batches is rejected, because no single response would be correct for it.
-func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo, ok bool, err error) {
+func (ps *producerStore) checkBatches(a Admitted, guard Guard, resumedAt int64) (known AppendInfo, ok bool, err error) {
 	from := a.from
 	// pending tracks the effect of these batches on their producers until they are in the log.
 	var few [2]pendingProducer
@@ -138,7 +138,7 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo
 		at := findPending(pending, places, id)
 		if at < 0 {
 			before := ps.lookup(id)
-			pending = append(pending, pendingProducer{id: id, before: before, after: before})
+			pending = append(pending, pendingProducer{id: id, before: before, after: before, resumes: before.pausedBefore(resumedAt)})
 			at = len(pending) - 1
 			if at == pendingScanMax {
 				places = map[int64]int{}
@@ -149,7 +149,7 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo
 		}
 		p := &pending[at]
 		if from == OriginClient {
-			if first, found := p.before.duplicate(batch); found {
+			if first, found := p.before.duplicate(batch); found && (first.lastOffset >= resumedAt || first.hasTimestampOf(batch)) {
 				if duplicates == 0 {
 					known = AppendInfo{FirstOffset: first.firstOffset(), LogAppendTime: -1, Duplicate: true}
 					if ps.config.Load().MessageTimestampType == record.LogAppendTime {
@@ -186,9 +186,18 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard) (known AppendInfo
 	return known, duplicates > 0, nil
 }
 
+// hasTimestampOf tells the retry of a known batch from a new one whose producer has restarted its
+// sequence numbers in another log, as librdkafka does. Without evidence, a duplicate is better than a loss.
+func (b producerBatch) hasTimestampOf(batch record.Batch) bool {
+	timestamp, _ := batch.LatestTimestamp()
+	return timestamp == b.timestamp
+}
+
 type pendingProducer struct {
 	id            int64
 	before, after producer
+	// resumes is set until the producer's first batch since Options.ResumedEpoch.
+	resumes bool
 }
 
 // pendingScanMax is the number of producers in one append that findPending searches linearly.
@@ -229,7 +238,7 @@ func (p *pendingProducer) check(batch record.Batch, from Origin) error {
 		}
 		return nil
 	}
-	if from == OriginClient {
+	if from == OriginClient && !p.resumes {
 		if err := p.after.checkSequence(batch, &p.before); err != nil {
 			return err
 		}
@@ -238,6 +247,7 @@ func (p *pendingProducer) check(batch record.Batch, from Origin) error {
 		return fmt.Errorf("%w: producer %d writes outside of its open transaction", ErrInvalidTxnState, p.id)
 	}
 	p.after.add(batch, 0)
+	p.resumes = false
 	if batch.IsTransactional() && p.after.txnFirstOffset < 0 {
 		p.after.txnFirstOffset = 0
 	}

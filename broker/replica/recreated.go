@@ -3,6 +3,7 @@ package replica
 import (
 	"odradek/broker/base/aging"
 	"odradek/broker/metadata"
+	"odradek/broker/protocol/kept"
 )
 
 // deletedTopics holds the names of recently deleted topics. Their producers may still run, and
@@ -23,3 +24,12 @@ func (d *deletedTopics) add(delta *metadata.Delta) {
 }
 
 func (d *deletedTopics) contains(name string) bool { return d.newer[name] || d.older[name] }
+
+// resumedEpoch returns commitlog.Options.ResumedEpoch. It is set if an undo has put the topic in the place
+// of a newer one, in which the producers have continued their sequence numbers.
+func (p *Partition) resumedEpoch() int32 {
+	if topic := kept.Find(p.manager.image.Load(), p.topicID); topic.IsMerged() && p.index < topic.Partitions() {
+		return topic.Partition(p.index).LeaderEpoch + 1
+	}
+	return 0
+}

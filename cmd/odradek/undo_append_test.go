@@ -18,7 +18,7 @@ import (
 
 const appendToT = "undo --topic t --append --execute"
 
-// exchangeOnly leaves what a --replace does that is interrupted for long: the deleted topic has its
+// exchangeOnly leaves what the --replace of release 0.8.0 did: the deleted topic has its
 // name back, the newer one is not appended, and no producer is held.
 func exchangeOnly(t *testing.T, c *brokertest.Cluster, topic string, options ...kgo.Opt) {
 	t.Helper()
@@ -165,8 +165,8 @@ func TestAppendWritesOnlyToTheRestoredTopic(t *testing.T) {
 	runSteps(t, c, []step{
 		{line: "topic delete t"},
 		{line: appendToT, want: "deleted again … --topic=t --replace", fails: true},
-		{line: "topic create t"},
-		{line: "produce t", input: "c\n"},
+		{line: "topic create t -p 2"},
+		{line: "produce t --partition 0", input: "c\n"},
 		{line: appendToT + " --force", want: "deleted again … --topic=t --replace", fails: true},
 		{line: "undo --topic=t --replace --execute", want: "Done"},
 		{line: "consume t --until end --partition 0", want: "a\nc\n"},

@@ -219,6 +219,9 @@ func (p *Plan) addKept(t kept.Topic, name string, epochMin int32) {
 		}
 	}
 	p.addAll(t.RestoreRecords(p.settings.Now.UnixMilli()))
+	if kept.IsHeld(p.Image(), name) {
+		p.add(t.MergedRecord())
+	}
 }
 
 func (p *Plan) checkKept(t kept.Topic) *failure {

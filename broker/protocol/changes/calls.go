@@ -26,8 +26,8 @@ const (
 	OpDenied backuprpc.Operation = 23
 	// OpClaim stores Target.Claim for a displaced topic. It fails with PRODUCER_FENCED if that append must stop.
 	OpClaim backuprpc.Operation = 24
-	// OpHold applies Target.Hold to the producers of Target.Name. It fails with PRODUCER_FENCED if there is
-	// no hold to renew, or no undo to start one for.
+	// OpHold applies Target.Hold to the producers of Target.Name, and returns this broker's as []Producer.
+	// It fails with PRODUCER_FENCED if there is no hold to renew, or no undo to start one for.
 	OpHold backuprpc.Operation = 25
 	// OpDestination describes the Target, which has the name or would get it back, and returns Destination.
 	OpDestination backuprpc.Operation = 26
@@ -149,9 +149,20 @@ const (
 	HoldRelease Hold = "release"
 )
 
-// HoldDuration is how long a hold lasts after its last renewal. It exceeds ClaimDuration, so that the
-// next command can continue a killed one's append while the producers still wait.
+// HoldDuration is how long a hold lasts after its last renewal, unless the topics have been exchanged.
 const HoldDuration = 5 * time.Minute
+
+// HoldDelayMax is for how long after its start a hold makes requests wait. Later ones are rejected.
+const HoldDelayMax = 20 * time.Second
+
+// Producer is a connection that has written to a topic whose name awaits an undo.
+type Producer struct {
+	ClientID, Host string
+	// Software is the name that the client has reported (KIP-511), or empty.
+	Software string
+	// Unacknowledged is set if it has used acks=0.
+	Unacknowledged bool
+}
 
 // AppendClientID is the client ID whose records a held topic accepts. A hold protects only the order
 // of records, so this is no permission.

@@ -17,6 +17,7 @@
 //	earlier/N/...   the outcomes of the topic's earlier deletions; see outcomes.go
 //	restored.ms     set once the topic exists again
 //	renamed         set if one batch has deleted and restored it; see rename.go
+//	merged          set if it was restored under a hold; see hold.go
 //	displaced.from  the name that it has ceded to a restored topic
 //	displaced.by    the ID of that topic
 //	displaced.claim the changes.Claim of the last append, as JSON

@@ -70,7 +70,7 @@ func displacedTopics(c *Cluster) (findings []Finding) {
 		}
 		findings = append(findings, Finding{urgency,
 			fmt.Sprintf("the records that were written to %s while it was deleted are only in %s", t.FormerName, where),
-			"Append them, " + unless + ": odradek undo --topic " + quote.Shell(t.Name) + " --append"})
+			"An interrupted undo holds the topic's producers. Append the records, " + unless + ": odradek undo --topic " + quote.Shell(t.Name) + " --append"})
 	}
 	return findings
 }

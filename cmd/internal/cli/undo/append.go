@@ -108,9 +108,12 @@ type appender struct {
 	// laterKeys holds the keys that producers have written to the target since its restore. The first
 	// source of a target finds them.
 	laterKeys keySet
+	// retries is nil while the target is deleted.
+	retries *retryFilter
 	// copier is set once the source has been inspected.
-	copier  *copier
-	records int64
+	copier *copier
+	// records and bytes measure what remains to be copied.
+	records, bytes int64
 }
 
 // planOne checks the append. all holds the kept and the renamed topics.
@@ -220,13 +223,16 @@ func (a *appender) inspectSource(ctx context.Context, all []*keptTopic) error {
 	if err != nil {
 		return err
 	}
+	if a.retries, err = a.newRetryFilter(ctx); err != nil {
+		return err
+	}
 	c, whole := a.newCopier(starts, ends)
 	if a.laterKeys == nil {
 		if a.laterKeys, err = a.findLaterKeys(ctx, c, all); err != nil {
 			return err
 		}
 	}
-	if a.records, err = a.inspect(ctx, c, whole); err != nil {
+	if err := a.inspect(ctx, c, whole); err != nil {
 		return err
 	}
 	a.copier = c
@@ -240,6 +246,9 @@ func (a *appender) newCopier(starts, ends map[int32]kadm.ListedOffset) (*copier,
 	whole := &merger{}
 	for index := range int32(len(ends)) {
 		all := reader{client: a.client, topic: a.source.currentName(), index: index, next: starts[index].Offset, end: ends[index].Offset, fetchBytes: mergeFetchBytes(len(ends))}
+		if a.retries != nil {
+			all.skips = a.retries.isRetry
+		}
 		rest := all
 		rest.next = max(rest.next, a.claim.Offset(int(index)))
 		whole.unread, c.source.unread, c.acknowledged = append(whole.unread, &all), append(c.source.unread, &rest), append(c.acknowledged, rest.next)
@@ -249,13 +258,13 @@ func (a *appender) newCopier(starts, ends map[int32]kadm.ListedOffset) (*copier,
 
 // inspect shows all records to c.keys, and counts those that remain to be copied. It fails if the target
 // would reject one, and adds the conflicts that do not depend on the keys' partitions.
-func (a *appender) inspect(ctx context.Context, c *copier, whole *merger) (count int64, err error) {
+func (a *appender) inspect(ctx context.Context, c *copier, whole *merger) error {
 	var overtaken []byte
 	keyless := false
 	for {
 		r, err := whole.next(ctx)
 		if err != nil {
-			return 0, err
+			return err
 		} else if r == nil {
 			break
 		}
@@ -263,13 +272,13 @@ func (a *appender) inspect(ctx context.Context, c *copier, whole *merger) (count
 			continue
 		}
 		if problem, setting := a.target.check(r, time.Now()); problem != "" {
-			return 0, rejection(fmt.Sprintf("the record at offset %d of partition %d is %s; first run: odradek config alter --topic %s --add-config %s",
+			return rejection(fmt.Sprintf("the record at offset %d of partition %d is %s; first run: odradek config alter --topic %s --add-config %s",
 				r.Offset, r.Partition, problem, c.to, setting))
 		}
 		if overtaken == nil && a.laterKeys.contains(r.Key) {
 			overtaken = r.Key
 		}
-		count, keyless = count+1, keyless || r.Key == nil
+		a.records, a.bytes, keyless = a.records+1, a.bytes+batchBytes(r), keyless || r.Key == nil
 	}
 	if overtaken != nil {
 		addf(&a.Conflicts, "Keys of %s, such as %.60q, have been written to %s since its restore. Their appended records would follow those newer ones, and compaction would keep the older value.",
@@ -278,14 +287,14 @@ func (a *appender) inspect(ctx context.Context, c *copier, whole *merger) (count
 	if keyless && a.target.Compacted {
 		addf(&a.Conflicts, "%s is compacted. Records without a key get an empty one, so only the last of them remains.", c.to)
 	}
-	if count > 0 {
+	if a.records > 0 {
 		for _, key := range a.target.Validations {
 			addf(&a.Conflicts, "%s validates schemas, which can't be checked in advance, so the append would stop at a record without a registered schema. "+
 				"To admit all records, first run: odradek config alter --topic %[1]s --add-config %s=false", c.to, key)
 		}
 	}
 	c.keys.checkOrder()
-	return count, nil
+	return nil
 }
 
 // rejection is the error for a record that the target would reject.

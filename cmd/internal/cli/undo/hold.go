@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/dustin/go-humanize/english"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,13 +15,8 @@ import (
 	"odradek/cmd/internal/cli/remote"
 )
 
-const (
-	// holdRenewal is how often a hold is renewed while the command waits or reads.
-	holdRenewal = changes.HoldDuration / 10
-	// drainTime lets the writes that a leader accepted before the hold be acknowledged. A producer whose
-	// write the exchange interrupts would send it to the restored topic too.
-	drainTime = 500 * time.Millisecond
-)
+// holdRenewal is how often a hold is renewed while the command waits or reads.
+const holdRenewal = changes.HoldDuration / 10
 
 // heldAppend appends displaced topics while the cluster holds the producers of their former name, so
 // that no later record of a key precedes the appended ones.
@@ -37,19 +31,28 @@ type heldAppend struct {
 
 // addToPlan fails unless every broker can hold the producers.
 func (h *heldAppend) addToPlan(ctx context.Context) error {
-	cluster, err := remote.Metadata(ctx, h.client)
-	if err != nil {
+	if _, err := h.listProducers(ctx, h.name); err != nil {
 		return err
 	}
-	for _, b := range cluster.Brokers {
-		_, err := changes.Call[any](ctx, h.client.Broker(int(b.NodeID)), changes.OpHold, changes.Target{Name: h.name, Hold: changes.HoldStart, ValidateOnly: true})
-		if err != nil {
-			return fmt.Errorf("node %d can't hold the producers of %s: %w", b.NodeID, h.name, explainOldRelease(err))
-		}
-	}
-	addf(&h.Notes, "The producers of %s get a retriable error until the records are appended. They fail if that outlasts their retries.", h.name)
+	addf(&h.Notes, "The producers of %s wait until the records are appended, also if this command is interrupted.", h.name)
 	h.actions = append(h.actions, h.run)
 	return nil
+}
+
+// listProducers returns the connected producers of a name that awaits an undo. All brokers must respond.
+func (u *undoer) listProducers(ctx context.Context, name string) (producers []changes.Producer, err error) {
+	cluster, err := remote.Metadata(ctx, u.client)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range cluster.Brokers {
+		found, err := changes.Call[[]changes.Producer](ctx, u.client.Broker(int(b.NodeID)), changes.OpHold, changes.Target{Name: name, Hold: changes.HoldStart, ValidateOnly: true})
+		if err != nil {
+			return nil, fmt.Errorf("node %d can't hold the producers of %s: %w", b.NodeID, name, explainOldRelease(err))
+		}
+		producers = append(producers, found...)
+	}
+	return producers, nil
 }
 
 func explainOldRelease(err error) error {
@@ -82,8 +85,15 @@ func (h *heldAppend) run(ctx context.Context) error {
 		}
 	}
 	if err := h.exchangeAndAppend(ctx); err != nil {
-		return fmt.Errorf("%w\nThe producers of %s stay held for %.0f minutes, so that repeating this command can still keep the order of their records",
-			err, h.name, changes.HoldDuration.Minutes())
+		return fmt.Errorf("%w\nThe producers of %s stay held, to keep the order of their records. Repeat this command to release them", err, h.name)
+	}
+	all, err := h.keptTopics(ctx, changes.KeptQuery{Live: true})
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(all, func(t *keptTopic) bool { return t.DisplacedFrom == h.name && t.AwaitsAppend() && !h.selects(t) }) {
+		addf(&h.Unreverted, "Further topics await their append, so the producers of %s stay held. Run: odradek undo --topic %[1]s --append", h.name)
+		return nil
 	}
 	return h.release(ctx)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/protocol/fetchrpc"
+	"odradek/broker/record"
 	"odradek/cmd/internal/cli/remote"
 )
 
@@ -22,6 +23,8 @@ type reader struct {
 	fetchBytes int32
 	// uncommitted includes the records of open and aborted transactions.
 	uncommitted bool
+	// skips, unless it is nil, selects batches whose records are left out.
+	skips func(ctx context.Context, index int32, batch record.Batch) (bool, error)
 	// records holds those before next that the caller has not taken yet.
 	records []*kgo.Record
 }
@@ -72,7 +75,24 @@ func (r *reader) read(ctx context.Context) (records []*kgo.Record, next int64, e
 			return nil, 0, err
 		}
 		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Partition: r.index, Offset: r.next, IsolationLevel: isolation}, batches, kgo.DefaultDecompressor(), nil)
+		if fetched.Err == nil && r.skips != nil {
+			fetched.Records, fetched.Err = r.filter(ctx, batches.RecordBatches, fetched.Records)
+		}
 		return fetched.Records, next, fetched.Err
 	}
 	return nil, 0, kerr.LeaderNotAvailable
+}
+
+// filter applies r.skips to the records of the batches, of which the last may be incomplete.
+func (r *reader) filter(ctx context.Context, batches []byte, records []*kgo.Record) ([]*kgo.Record, error) {
+	for batch, rest, err := record.Split(batches); err == nil; batch, rest, err = record.Split(rest) {
+		if skipped, err := r.skips(ctx, r.index, batch); err != nil {
+			return nil, err
+		} else if skipped {
+			records = slices.DeleteFunc(records, func(each *kgo.Record) bool {
+				return batch.BaseOffset() <= each.Offset && each.Offset <= batch.LastOffset()
+			})
+		}
+	}
+	return records, nil
 }

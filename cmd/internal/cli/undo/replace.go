@@ -6,22 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/base/pause"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 	"odradek/cmd/internal/cli/remote"
 	"odradek/internal/admin/topicinfo"
 )
-
-// transactionQuiet is how long after its last write a transactional producer counts as running.
-const transactionQuiet = 10 * time.Second
 
 func (u *undoer) planReplace(ctx context.Context, topics []*keptTopic) error {
 	all, err := u.keptTopics(ctx, changes.KeptQuery{Live: true})
@@ -69,6 +64,9 @@ func (u *undoer) planName(ctx context.Context, topics []*keptTopic, pending bool
 			return err
 		} else {
 			pending = true
+			if t != interim && t.LiveAs == "" {
+				exchange.checkPartitionCount(t.Name, len(interim.Partitions), len(t.Partitions))
+			}
 		}
 	}
 	if pending {
@@ -177,28 +175,13 @@ func (u *undoer) previewAppend(ctx context.Context, t *keptTopic) (err error) {
 		return err
 	}
 	c, whole := a.newCopier(starts, stable[t.Name])
-	if _, err := a.inspect(ctx, c, whole); errors.As(err, new(rejection)) {
+	if err := a.inspect(ctx, c, whole); errors.As(err, new(rejection)) {
 		addf(&u.Conflicts, "The append would stop, because %v. That is possible only after the restore. Add --force, and when the command has stopped, change the setting and repeat it.", err)
 	} else if err != nil {
 		return err
 	}
-	const stale = "The newer %s has %d partitions, and the deleted one has %d. Running producers keep the former number for minutes, and would write keys to the wrong partitions."
-	if newer := c.keys.sourcePartitions; newer != a.target.Partitions && len(c.keys.keys) > 0 {
-		addf(&u.Conflicts, stale+" Stop all producers of %[1]s, add --force, and start them again afterwards.", t.Name, newer, a.target.Partitions)
-	} else if newer != a.target.Partitions {
-		addf(&u.Notes, stale+" None has written a key to the newer topic; restart those that may do so.", t.Name, newer, a.target.Partitions)
-	}
-	return nil
-}
-
-// drain waits for the last writes to a held topic, and fails if a transaction has started since the plan.
-func (u *undoer) drain(ctx context.Context, topic string) error {
-	pause.For(ctx, drainTime)
-	now := u.newPart()
-	if now.findTransactionalProducers(ctx, topic); len(now.Conflicts) > 0 && !u.force {
-		return fmt.Errorf("%s was not replaced because of a conflict: %s", topic, now.Conflicts[0])
-	}
-	return ctx.Err()
+	u.checkPartitionCount(t.Name, c.keys.sourcePartitions, a.target.Partitions)
+	return u.checkProducers(ctx, t.Name, a.records > heldRecordsMax || a.bytes > heldBytesMax)
 }
 
 // checkReplaced returns a transient error until no broker lists a topic as lacking its name. Before
@@ -231,23 +214,6 @@ func (u *undoer) bounds(ctx context.Context, topic string) (starts, ends map[int
 		err = kerr.UnknownTopicOrPartition
 	}
 	return first[topic], last[topic], cmp.Or(err, last.Error())
-}
-
-// findTransactionalProducers adds a conflict if a rename could abort a part of a transaction.
-func (u *undoer) findTransactionalProducers(ctx context.Context, topic string) {
-	ctx, cancel := context.WithTimeout(ctx, remote.QueryTimeout)
-	defer cancel()
-	described, err := kadm.NewClient(u.client).DescribeProducers(ctx, kadm.TopicsSet{topic: nil})
-	described.EachPartition(func(p kadm.DescribedProducersPartition) { err = cmp.Or(err, p.Err) })
-	running := func(p kadm.DescribedProducer) bool {
-		return p.CurrentTxnStartOffset >= 0 || p.CoordinatorEpoch >= 0 && time.Since(time.UnixMilli(p.LastTimestamp)) < transactionQuiet
-	}
-	const risk = "The records of a transaction that is open during the rename are aborted there, even if it commits."
-	if slices.ContainsFunc(described.SortedProducers(), running) {
-		addf(&u.Conflicts, "Transactional producers write to %s. Stop them, and wait %s. %s", topic, transactionQuiet, risk)
-	} else if err != nil {
-		addf(&u.Conflicts, "Listing the producers of %s failed: %v. %s", topic, err, risk)
-	}
 }
 
 // reviewDisplaced deletes the displaced topics that could not be appended if they are empty, and reports

@@ -77,11 +77,11 @@ func undoCommand() *cobra.Command {
 			"--since reverts all of them since a time, and fails after that if any other change remains. " +
 			"It shows a plan, and changes nothing without --execute. Without arguments, it lists the deleted topics that are kept.\n" +
 			"A topic returns with its records, its settings and its groups' offsets. That needs Read on its old name and Create on its new one. " +
-			"A transaction that was open at the deletion is aborted, unless it is known to have committed since. " +
+			"A transaction that was open at the deletion must have ended, and returns with its outcome. " +
 			"A mirror topic that returns under another name becomes an ordinary topic.\n" +
 			"If a newer topic has the name, --replace renames that one to _odradek-replaced-ID, appends its records to the restored topic, and deletes it. " +
-			"Meanwhile, producers get a retriable error, so that each key's records stay in order. That also needs Write and Delete. " +
-			"If the command is interrupted, repeat it, or finish it with --append.\n" +
+			"Meanwhile, producers wait, so that each key's records stay in order. That also needs Write and Delete. " +
+			"If the command is interrupted, the producers keep waiting: repeat it, or finish it with --append.\n" +
 			"Offsets and settings need the same permissions as any change of them. A share group gets back its start offsets, but not the state of later records.\n" +
 			"Records that retention, compaction or DeleteRecords have removed do not return.",
 		Example: "  odradek undo --topic orders --replace --execute\n  odradek undo --group billing\n  odradek undo --group billing --since -30m\n  odradek undo --since -10m --user alice --replace\n  odradek undo 42 --execute\n  odradek undo --topic secrets --erase --execute",
