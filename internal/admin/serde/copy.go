@@ -43,6 +43,9 @@ func Copy(ctx context.Context, source, target *Subjects, dryRun bool) (CopyResul
 	if err == nil {
 		err = c.copySettings(ctx, theirs)
 	}
+	if err == nil && len(c.Problems) == 0 && (!dryRun || len(c.Changes) == 0) {
+		err = c.verifyIDs(ctx, theirs)
+	}
 	return c.CopyResult, err
 }
 
@@ -51,6 +54,7 @@ type storedVersion struct {
 	Registered
 	GUID    string `json:"guid"` // empty if the registry shows none
 	deleted bool
+	aliased bool // its subject is an alias, so requests for the subject reach another one
 }
 
 func (v storedVersion) String() string {
@@ -82,26 +86,79 @@ func (s *Subjects) allVersions(ctx context.Context) (all []storedVersion, err er
 		return nil, err
 	}
 	for _, name := range names {
-		var numbers []int
-		active, err := s.Versions(ctx, name)
-		if err == nil || IsNotFound(err) {
-			err = s.call(ctx, http.MethodGet, versionsPath(name)+withDeleted, "", &numbers)
+		list := s.versionsOf
+		if alias, err := s.isAlias(ctx, name); err != nil {
+			return nil, fmt.Errorf("subject %s: %w", name, err)
+		} else if alias {
+			list = s.versionsOfAlias
 		}
+		versions, err := list(ctx, name)
 		if err != nil {
 			return nil, fmt.Errorf("subject %s: %w", name, err)
 		}
-		for _, number := range numbers {
-			v, err := s.stored(ctx, name, number)
-			if err != nil {
-				return nil, fmt.Errorf("version %d of %s: %w", number, name, err)
-			}
-			v.deleted = !slices.Contains(active, number)
-			all = append(all, v)
-		}
+		all = append(all, versions...)
 	}
 	slices.SortStableFunc(all, func(a, b storedVersion) int { return cmp.Compare(a.ID, b.ID) })
 	return all, nil
 }
+
+func (s *Subjects) versionsOf(ctx context.Context, subject string) (all []storedVersion, err error) {
+	var numbers []int
+	active, err := s.Versions(ctx, subject)
+	if err == nil || IsNotFound(err) {
+		err = s.call(ctx, http.MethodGet, versionsPath(subject)+withDeleted, "", &numbers)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, number := range numbers {
+		v, err := s.stored(ctx, subject, number)
+		if err != nil {
+			return nil, fmt.Errorf("version %d: %w", number, err)
+		}
+		v.deleted = !slices.Contains(active, number)
+		all = append(all, v)
+	}
+	return all, nil
+}
+
+// versionsOfAlias returns the versions that a subject had before it became an alias. Records still
+// refer to their IDs, but only the list of schemas shows them.
+func (s *Subjects) versionsOfAlias(ctx context.Context, subject string) ([]storedVersion, error) {
+	active, err := s.listSchemas(ctx, subject, false)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.listSchemas(ctx, subject, true)
+	for i, v := range all {
+		all[i].Type, all[i].aliased = cmp.Or(v.Type, "AVRO"), true
+		all[i].deleted = !slices.ContainsFunc(active, func(other storedVersion) bool { return other.Version == v.Version })
+	}
+	return all, err
+}
+
+func (s *Subjects) listSchemas(ctx context.Context, subject string, deleted bool) (all []storedVersion, err error) {
+	for listed := map[string]bool{}; ; {
+		var page []storedVersion
+		offset := len(listed)
+		path := fmt.Sprintf("/schemas?subjectPrefix=%s&deleted=%t&offset=%d&limit=%d", url.QueryEscape(subject), deleted, offset, pageSize)
+		if err := s.call(ctx, http.MethodGet, path, "", &page); err != nil {
+			return nil, err
+		}
+		for _, v := range page {
+			if v.Subject == subject && !listed[v.path()] {
+				all = append(all, v)
+			}
+			listed[v.path()] = true
+		}
+		if len(listed) < offset+pageSize {
+			return all, nil
+		}
+	}
+}
+
+// pageSize is the number of schemas that are listed per request.
+const pageSize = 100
 
 // copier holds the state of one Copy.
 type copier struct {
@@ -136,7 +193,7 @@ func (c *copier) findExtras(theirs, ours []storedVersion) {
 
 // tolerate records a registry's rejection of one item as a problem. It returns any other error.
 func (c *copier) tolerate(item any, err error) error {
-	if _, ok := errors.AsType[*RegistryError](err); !ok {
+	if _, ok := errors.AsType[*RegistryError](err); !ok && !errors.Is(err, errAlias) {
 		return err
 	}
 	c.Problems = append(c.Problems, fmt.Sprintf("%v: %v", item, err))
@@ -219,6 +276,18 @@ func (c *copier) copyVersions(ctx context.Context, theirs, ours []storedVersion)
 	return err
 }
 
+// verifyIDs reports the versions that the target does not return for their ID, which is how
+// consumers request them.
+func (c *copier) verifyIDs(ctx context.Context, versions []storedVersion) error {
+	for _, v := range versions {
+		path := fmt.Sprintf("/schemas/ids/%d?subject=%s", v.ID, url.QueryEscape(cmp.Or(contextOf(v.Subject), ":.:")))
+		if err := c.tolerate(v, c.target.call(ctx, http.MethodGet, path, "", new(any))); err != nil {
+			return fmt.Errorf("target: %v: %w", v, err)
+		}
+	}
+	return nil
+}
+
 // compareGUIDs reports a copy that has another GUID, because records may name their schema by it.
 func (c *copier) compareGUIDs(theirs, ours storedVersion) {
 	if theirs.GUID != "" && ours.GUID != "" && theirs.GUID != ours.GUID {
@@ -248,6 +317,9 @@ func (c *copier) isSame(ctx context.Context, theirs, ours storedVersion) (bool, 
 	query := Registered{Definition: theirs.Definition, Metadata: theirs.Metadata, RuleSet: theirs.RuleSet}
 	if theirs.ID != ours.ID || reflect.DeepEqual(query, Registered{Definition: ours.Definition, Metadata: ours.Metadata, RuleSet: ours.RuleSet}) {
 		return theirs.ID == ours.ID, nil
+	}
+	if ours.aliased {
+		return theirs.GUID != "" && theirs.GUID == ours.GUID, nil
 	}
 	found, err := c.target.fetch(ctx, http.MethodPost, "/subjects/"+url.PathEscape(ours.Subject)+withDeleted, requestBody(query))
 	if _, ok := errors.AsType[*RegistryError](err); ok {
@@ -279,11 +351,19 @@ func (c *copier) applyAll(pending []storedVersion, apply func(storedVersion) err
 	}
 }
 
+// errAlias keeps a change from being redirected to another subject.
+var errAlias = errors.New("its subject is an alias at the target: delete the subject's configuration there, and repeat the command, which restores it")
+
 // startImport puts a subject into the mode IMPORT, in which even a read-only target accepts changes.
 // copyMode ends it.
 func (c *copier) startImport(ctx context.Context, subject string) error {
 	if _, started := c.modes[subject]; started {
 		return nil
+	}
+	if alias, err := c.target.isAlias(ctx, subject); err != nil {
+		return err
+	} else if alias {
+		return errAlias
 	}
 	earlier, err := c.target.mode(ctx, settingPath("mode", subject))
 	if err == nil {

@@ -53,6 +53,17 @@ func (s *Subjects) mode(ctx context.Context, path string) (string, error) {
 	return mode, err
 }
 
+// isAlias reports whether requests for a subject are redirected. It ignores a registry's rejection,
+// which copyConfig reports.
+func (s *Subjects) isAlias(ctx context.Context, subject string) (bool, error) {
+	values, err := s.setting(ctx, settingPath("config", subject))
+	if _, rejected := errors.AsType[*RegistryError](err); rejected {
+		return false, nil
+	}
+	alias, _ := values["alias"].(string)
+	return alias != "", err
+}
+
 // addContexts adds the registry's contexts to scopes.
 func (s *Subjects) addContexts(ctx context.Context, scopes map[string]bool) error {
 	var names []string
@@ -69,7 +80,6 @@ func (s *Subjects) addContexts(ctx context.Context, scopes map[string]bool) erro
 
 // addAliases adds the aliases of the registry's subjects to scopes.
 func (s *Subjects) addAliases(ctx context.Context, scopes map[string]bool) error {
-	const pageSize = 100
 	for listed := map[string]bool{}; ; {
 		var page []struct {
 			Subject string

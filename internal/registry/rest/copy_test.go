@@ -203,3 +203,26 @@ func TestCopyDeletesAtAReadOnlyTarget(t *testing.T) {
 	source.copyTo(target.subjects(-1))
 	target.run(step{"GET root /subjects/a/versions", "", 404, ""}, step{"GET root /mode/a?defaultToGlobal=true", "", 200, "READONLY"})
 }
+
+func TestCopyIncludesTheVersionsOfASubjectThatBecameAnAlias(t *testing.T) {
+	source, target := start(t, ann), start(t, ann)
+	source.run(
+		step{"POST root /subjects/old/versions", `{"schema":"\"int\""}`, 200, `"id":1`},
+		step{"POST root /subjects/old/versions", `{"schema":"\"long\""}`, 200, `"id":2`},
+		step{"DELETE root /subjects/old/versions/1", "", 200, ""},
+		step{"POST root /subjects/older/versions", `{"schema":"\"string\""}`, 200, `"id":3`},
+		step{"PUT root /config/old", `{"alias":"older"}`, 200, ""},
+	)
+	source.copyTo(target.subjects(-1))
+	target.run(step{"GET root /schemas/ids/1", "", 200, "int"}, step{"GET root /schemas/ids/2", "", 200, "long"}, step{"GET root /subjects/old/versions/1", "", 200, "string"})
+	if again := source.copyTo(target.subjects(0)); len(again.Changes) > 0 || again.Versions != 3 {
+		t.Errorf("a repeated copy returned %+v, want three versions and nothing to do", again)
+	}
+
+	redirected := start(t, ann)
+	redirected.run(step{"PUT root /config/old", `{"alias":"older"}`, 200, ""})
+	if result, err := serde.Copy(t.Context(), source.subjects(0), redirected.subjects(-1), false); err != nil || !strings.Contains(fmt.Sprint(result.Problems), "alias at the target") {
+		t.Errorf("the copy returned %+v and error %v, want a problem with the target's alias", result, err)
+	}
+	redirected.run(step{"GET root /subjects/older/versions", "", 200, "[1]"})
+}
