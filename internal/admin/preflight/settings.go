@@ -1,10 +1,12 @@
 package preflight
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 
@@ -29,7 +31,7 @@ func (c *checker) checkFile() {
 	c.checkQuorum(c.File, l)
 	c.checkTLS(l.node)
 	if l.complete {
-		c.checkNodeLogins(l.static)
+		c.checkNodeLogins(l)
 	}
 }
 
@@ -127,10 +129,11 @@ func (c *checker) checkTLS(node config.Node) {
 	}
 }
 
-// checkNodeLogins runs the part of a node's start that sets up its connections to other nodes.
-func (c *checker) checkNodeLogins(static *config.Static) {
+// checkNodeLogins runs the part of a node's start that sets up its connections to other nodes,
+// and lets the node log in to its own controller port, in memory.
+func (c *checker) checkNodeLogins(l loading) {
 	err := broker.CheckSecurity(broker.Options{
-		Env: env.Env{Net: memenv.NewNet(), Disk: memenv.NewDisk()}, Static: static, Logger: slog.New(slog.DiscardHandler),
+		Env: env.Env{Net: memenv.NewNet(), Disk: memenv.NewDisk()}, Static: l.static, Logger: slog.New(slog.DiscardHandler),
 		TLS: func(inner env.Net, settings config.TLS, logger *slog.Logger) (secure.TLSNet, error) {
 			if network, err := tlsnet.Open(inner, settings, logger); err == nil {
 				return network, nil
@@ -138,8 +141,12 @@ func (c *checker) checkNodeLogins(static *config.Static) {
 			return unloadedTLS{inner}, nil
 		},
 	})
-	if err != nil {
+	switch {
+	case err == nil, errors.Is(err, errUnloadedTLS):
+	case !errors.Is(err, broker.ErrLoginRejected):
 		c.add(Obstacle, err.Error(), remedyFor(""))
+	case len(l.errs) == 0: // otherwise a stand-in may be the cause
+		c.add(Obstacle, strings.ReplaceAll(err.Error(), "\n", "; "), "Correct this in the files of the new nodes, which would start, but not serve")
 	}
 }
 
@@ -147,3 +154,7 @@ func (c *checker) checkNodeLogins(static *config.Static) {
 type unloadedTLS struct{ env.Net }
 
 func (unloadedTLS) Set(config.TLS) error { return errors.ErrUnsupported }
+
+var errUnloadedTLS = errors.New("the key stores are not loaded")
+
+func (unloadedTLS) Dial(context.Context, string) (net.Conn, error) { return nil, errUnloadedTLS }

@@ -36,6 +36,11 @@ func TestAllObstaclesOfAFileAreListedAtOnce(t *testing.T) {
 	dir := filepath.ToSlash(t.TempDir())
 	testutil.Must(t, os.WriteFile(dir+"/broken.jks", []byte("not a key store"), 0o600))
 	testutil.Must(t, os.WriteFile(dir+"/meta.properties", []byte("version=0"), 0o600))
+	withLogin := func(users string, more ...string) []string {
+		return append([]string{"broker.id=1", "controller.quorum.voters=1@a:9093,2@b:9093", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+			"controller.listener.names=CONTROLLER", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
+			`listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="a" ` + users}, more...)
+	}
 	for name, c := range map[string]struct{ file, obstacles, unchecked []string }{
 		"single broker": {file: []string{"broker.id=1", "zookeeper.connect=zk:2181", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer"}},
 		"cluster, on a machine with Kafka's data": {
@@ -46,7 +51,12 @@ func TestAllObstaclesOfAFileAreListedAtOnce(t *testing.T) {
 			file:      []string{"broker.id=1", "controller.quorum.voters=1@a:9093,2@b:9093", "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found=true"},
 			obstacles: []string{"super.users"},
 		},
-		"cluster whose ZooKeeper was only removed": {file: []string{"broker.id=1", "default.replication.factor=3"}, obstacles: []string{"controller.quorum.voters="}},
+		"login of a super user":                                  {file: withLogin(`user_node="a";`, "super.users=User:node")},
+		"login of another user":                                  {file: withLogin(`user_node="a";`, "super.users=User:admin"), obstacles: []string{"super.users"}},
+		"login with a password that the listener lacks":          {file: withLogin(`user_node="b";`, "super.users=User:node"), obstacles: []string{"SASL_AUTHENTICATION_FAILED"}},
+		"login of a node that is no controller":                  {file: withLogin(";", "broker.id=3", "process.roles=broker", "super.users=User:node")},
+		"login of another user, on a node that is no controller": {file: withLogin(";", "broker.id=3", "process.roles=broker"), obstacles: []string{"super.users"}},
+		"cluster whose ZooKeeper was only removed":               {file: []string{"broker.id=1", "default.replication.factor=3"}, obstacles: []string{"controller.quorum.voters="}},
 		"errors in every stage of loading": {
 			file: []string{"broker.id=-1", "log.segment.bytes=1000", "authorizer.class.name=org.example.Ranger", "create.topic.policy.class.name=org.example.Policy",
 				"listeners=SASL_PLAINTEXT://:9092", "sasl.enabled.mechanisms=GSSAPI,PLAIN,AWS_MSK_IAM,OAUTHBEARER", "principal.builder.class=org.example.Builder",
