@@ -45,8 +45,8 @@ type Peer struct {
 type PeerKind string
 
 // The kinds of peer. The two Kafka kinds imitate Apache Kafka: they run odradek, but reject mirror
-// topics. Records must therefore be copied to such a peer in transactions, and only ACLs or the
-// operator can stop its producers.
+// topics. Records must therefore be copied to such a peer in transactions, and a switch stops its
+// producers by a size limit and ACLs.
 const (
 	PeerOdradek   PeerKind = "odradek"
 	PeerKafka     PeerKind = "kafka"

@@ -229,7 +229,12 @@ func (c *cluster) settings(ctx context.Context, topic string) (values map[string
 // MirrorSource is the setting that only mirrors have.
 const MirrorSource = "mirror.source"
 
+const (
+	messageBytesKey     = "max.message.bytes"
+	messageBytesDefault = "1048588"
+)
+
 var reportedSettings = []string{
-	MirrorSource, "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "max.message.bytes", "segment.ms",
+	MirrorSource, "cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", messageBytesKey, "segment.ms",
 	"message.timestamp.type", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms",
 }

@@ -179,7 +179,6 @@ func (o *operator) runSwitch(ctx context.Context, options mirror.SwitchOptions, 
 			return
 		}
 		o.logf("switch: step %d of %d", number, len(s.Steps))
-		o.quiet.Store(o.source.kind == chaos.PeerKafka)
 		last := number == len(s.Steps)
 		if last {
 			// Stop changing the source. If a change happened during the switch's verification, it

@@ -70,9 +70,6 @@ func (o *operator) write(ctx context.Context, r *rand.Rand, transactional bool) 
 			panic(err) // the options are constant
 		}
 		for err == nil && topics == o.known.Load() && pause.For(ctx, every) {
-			if o.quiet.Load() {
-				continue
-			}
 			attempt, cancel := context.WithTimeout(ctx, transactionTimeout)
 			stop := context.AfterFunc(attempt, client.Close)
 			if transactional {
@@ -168,8 +165,11 @@ func (o *operator) refresh(ctx context.Context) error {
 }
 
 func (o *operator) reconfigure(ctx context.Context, r *rand.Rand, topic string) error {
-	key := []string{"retention.ms", "max.message.bytes", "delete.retention.ms"}[r.IntN(3)]
+	key := []string{"retention.ms", messageBytesKey, "delete.retention.ms"}[r.IntN(3)]
 	value := strconv.Itoa(1_000_000 + r.IntN(1_000_000))
+	if key == messageBytesKey && o.switching.Load() && o.source.kind != chaos.PeerOdradek {
+		return nil
+	}
 	o.logf("set %s=%s of %s at %s", key, value, topic, o.source.name)
 	return persist(ctx, func(ctx context.Context) error {
 		responses, err := o.source.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: key, Value: &value}}, topic)

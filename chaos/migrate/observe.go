@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/chaos"
 	"odradek/internal/admin/groups"
 )
 
@@ -167,16 +169,18 @@ func (o *operator) observeSwitched(ctx context.Context, report Report) (err erro
 	if report.Target, err = o.target.describe(ctx); err != nil {
 		return err
 	}
+	for name, topic := range report.Source {
+		if o.source.kind != chaos.PeerOdradek && topic.Settings != nil {
+			topic.Settings[messageBytesKey] = cmp.Or(o.messageBytes[(*o.known.Load())[name].id], messageBytesDefault)
+		}
+	}
 	if err := errors.Join(o.source.read(ctx, report.Source), o.target.read(ctx, report.Target)); err != nil {
 		return err
 	}
 	if report.GroupSettings, err = o.target.groupSettings(ctx); err != nil {
 		return err
 	}
-	if report.SourceFenced {
-		err = o.probe(ctx, o.source, report.Source)
-	}
-	if err := errors.Join(err, o.probe(ctx, o.target, report.Target)); err != nil {
+	if err := errors.Join(o.probe(ctx, o.source, report.Source), o.probe(ctx, o.target, report.Target)); err != nil {
 		return err
 	}
 	return o.report(report)

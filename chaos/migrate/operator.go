@@ -26,9 +26,6 @@ const (
 	// It exceeds the peer's default retention and the mirror's sync interval, so that any damage
 	// that retention or the mirror does to the target is visible.
 	settleTime = 2500 * time.Millisecond
-	// quietTime is the extra time that a switch takes if the source cannot fence producers, so that
-	// the operator must stop them.
-	quietTime = 10 * time.Second
 )
 
 // Config describes a migration and its environment.
@@ -53,14 +50,15 @@ type operator struct {
 	source, target *cluster                              // of the current move
 	known          atomic.Pointer[map[string]topicState] // the source's topics; never empty
 	records        atomic.Int64                          // the last record ID
-	quiet          atomic.Bool                           // producers are stopped by hand
 	switching      atomic.Bool                           // the move has started its first switch
 	// commands counts the mirror and switch commands that have been started. running counts those
 	// that are still running.
 	commands, running atomic.Int32
 
 	// changing is held during a change at the source, and guards the following fields.
-	changing     sync.Mutex
+	changing sync.Mutex
+	// messageBytes holds max.message.bytes by topic ID, from before a switch lowered it on Kafka.
+	messageBytes map[[16]byte]string
 	frozen       bool // no changes are made
 	created      int  // number of topics created
 	topicChanges int  // since the move started its first switch
@@ -85,11 +83,7 @@ func Run(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	for i, move := range c.Plan.Moves {
-		latest := o.faultsEnd
-		if o.source.kind == chaos.PeerKafka {
-			latest = latest.Add(-quietTime)
-		}
-		if i > 0 && time.Now().After(latest) {
+		if i > 0 && time.Now().After(o.faultsEnd) {
 			break
 		}
 		if err := o.move(ctx, i+1, move); err != nil {
@@ -134,7 +128,6 @@ func (o *operator) move(ctx context.Context, number int, move chaos.Move) error 
 	}
 	o.gaps, o.frozen, o.topicChanges = nil, false, 0
 	o.switching.Store(false)
-	o.quiet.Store(false)
 	random := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(o.seed, uint64(number)<<8+stream)) }
 	loadCtx, stopLoad := context.WithCancel(ctx)
 	var load sync.WaitGroup
@@ -158,8 +151,10 @@ func (o *operator) move(ctx context.Context, number int, move chaos.Move) error 
 			defer kill()
 		}
 	}
-	o.switching.Store(true)
-	report := Report{Move: number, SourceFenced: o.source.kind != chaos.PeerKafka, SameOffsets: o.target.kind == chaos.PeerOdradek}
+	if err := o.startSwitching(ctx); err != nil {
+		return err
+	}
+	report := Report{Move: number, SameOffsets: o.target.kind == chaos.PeerOdradek}
 	acceptedGaps, err := o.switchOver(ctx, move, report)
 	if err != nil {
 		return err
@@ -188,9 +183,30 @@ func (o *operator) move(ctx context.Context, number int, move chaos.Move) error 
 	return o.observeSwitched(ctx, report)
 }
 
+// startSwitching ends the changes of max.message.bytes on Kafka, which a switch replaces, and notes
+// the values that the target must get.
+func (o *operator) startSwitching(ctx context.Context) error {
+	o.changing.Lock()
+	defer o.changing.Unlock()
+	o.switching.Store(true)
+	o.messageBytes = map[[16]byte]string{}
+	topics := *o.known.Load()
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		if o.source.kind == chaos.PeerOdradek {
+			break
+		}
+		settings, err := o.source.settings(ctx, name)
+		if err != nil {
+			return err
+		}
+		o.messageBytes[topics[name].id] = settings[messageBytesKey]
+	}
+	return nil
+}
+
 // switchOver repeats the switch until it succeeds, and reports whether gaps had to be accepted.
 func (o *operator) switchOver(ctx context.Context, move chaos.Move, report Report) (acceptedGaps bool, err error) {
-	options := mirror.SwitchOptions{SkipCheck: move.SkipCheck, Wait: wait}
+	options := mirror.SwitchOptions{SkipCheck: move.SkipCheck, AcceptFewerReplicas: true, Wait: wait}
 	// incomplete is set while an earlier attempt may have left the source fenced. undecided is set
 	// while such an attempt may also have committed the switch.
 	incomplete, undecided := false, false

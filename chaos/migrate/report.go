@@ -31,8 +31,6 @@ type Report struct {
 	// Different is set if the command claimed that the records of the two clusters differ. That is
 	// always a bug, because nothing in a run makes them differ.
 	Different bool `json:"different,omitempty"`
-	// SourceFenced is false if the source has no means to stop producers.
-	SourceFenced bool `json:"source_fenced,omitempty"`
 	// SameOffsets is set if the target keeps the source's offsets.
 	SameOffsets bool `json:"same_offsets,omitempty"`
 	// Lost lists the partitions in which the source deleted records that were certainly not copied.

@@ -71,6 +71,7 @@ func TestMirrorCommands(t *testing.T) {
 
 	// Switch back. The former source is already a mirror.
 	expect(mustRun(t, "", "mirror", "switch", "--from", to, "--to", from, "--execute"), "taken over 1 topics; 4 records were compared")
+	mustRun(t, "", "mirror", "--from", from, "--to", to, "--once")
 	produce(from, "five\n")
 	consume(from, "one", "two", "three", "four", "five")
 	if r := odradek(t, "", "mirror", "promote", "--to", from); r.code == 0 || !strings.Contains(r.stderr, "no such mirrors") {
@@ -78,6 +79,7 @@ func TestMirrorCommands(t *testing.T) {
 	}
 	expect(mustRun(t, "", "topic", "--alter", "--topic", "orders", "--config", "retention.ms=-1", "--bootstrap-server", to), "Warning: Topic orders is a mirror")
 	expectFailure("no such mirrors", "promote", "--exclude", "orders", "--exclude", "other")
+	expectFailure("the source is running and has offsets that these mirrors lack: orders (1)", "promote", "--topics", "orders")
 	a.Node(1).Kill()
 	expect(mustRun(t, "", "mirror", "promote", "--to", to), "promoted: orders", "may lack its latest records")
 	produce(to, "six\n")

@@ -331,11 +331,11 @@ func TestPromoteStopsIfItMayNotCheckTheSource(t *testing.T) {
 	s := newSite(t, brokertest.Topic("t", 1, config.MirrorSource+"=source/"))
 	s.expect("acl add --allow-principal User:mirror --operation all -t "+mirror.HealthTopic, 0, "")
 	promote := []string{"mirror", "promote", "--to", s.cluster.Bootstrap()[0]}
-	if r := execute(t, "", promote...); r.code != 2 || !strings.Contains(r.stderr, "Read on topic "+mirror.HealthTopic) {
+	if r := execute(t, "", append(promote, "--topics", "t")...); r.code != 2 || !strings.Contains(r.stderr, "Read on topic "+mirror.HealthTopic) {
 		t.Errorf("got %+v, want a failure that names the permission", r)
 	}
-	if r := execute(t, "", append(promote, "--topics", "t")...); r.code != 0 {
-		t.Errorf("with --topics: got %+v, want success", r)
+	if r := execute(t, "", append(promote, "--accept-loss")...); r.code != 0 {
+		t.Errorf("with --accept-loss: got %+v, want success", r)
 	}
 }
 

@@ -90,9 +90,10 @@ func (l *Link) comparePartition(ctx context.Context, p partitionOffsets, setting
 	c := comparison{Partition: p.Partition, compacted: isCompacted(settings), sameOffsets: l.sameOffsets, expired: expiry(settings, time.Now())}
 	targetFrom := p.target.End
 	switch {
-	case l.sameOffsets && p.source.End != p.target.End:
-		return 0, fmt.Errorf("%w: %s ends at offset %d on the source and at %d on the target", ErrDifferent, p.Partition, p.source.End, p.target.End)
 	case l.sameOffsets:
+		if p.source.End, err = l.commonEnd(ctx, p); err != nil {
+			return 0, err
+		}
 		c.from, c.deletedBefore = max(p.source.Start, p.target.Start), p.target.Start
 		targetFrom = c.from
 	case p.progress != nil:
@@ -119,6 +120,22 @@ func (l *Link) comparePartition(ctx context.Context, p partitionOffsets, setting
 		return copied.IsCopyOf(original)
 	}, record.Batch.BaseOffset)
 	return records, err
+}
+
+// commonEnd returns the end offset of a partition and its mirror topic. They may differ only by
+// transaction markers, which a source can still append under sizeLimit.
+func (l *Link) commonEnd(ctx context.Context, p partitionOffsets) (int64, error) {
+	shorter, longer, client := p.target.End, p.source.End, l.sourceClient
+	if shorter == longer {
+		return shorter, nil
+	} else if shorter > longer {
+		shorter, longer, client = longer, shorter, l.targetClient
+	}
+	same, err := hasOnlyMarkers(ctx, client, p.Partition, shorter, longer)
+	if err == nil && !same {
+		err = fmt.Errorf("%w: %s ends at offset %d on the source and at %d on the target", ErrDifferent, p.Partition, p.source.End, p.target.End)
+	}
+	return shorter, err
 }
 
 func deletesRecords(settings []kadm.Config) bool {

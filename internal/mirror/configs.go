@@ -92,7 +92,7 @@ func (s topicSettings) wanted() (want map[string]string, remarks []string) {
 	}
 	for _, c := range s.source {
 		own := c.Source == kmsg.ConfigSourceDynamicTopicConfig
-		if c.Value == nil || c.Sensitive || isMirrorKey(c.Key) || c.Key == timestampDifferenceKey || !own && !slices.Contains(inherited, c.Key) {
+		if c.Value == nil || c.Sensitive || isMirrorKey(c.Key) || c.Key == timestampDifferenceKey || !own && !slices.Contains(inherited, c.Key) && !s.needsDurability(c.Key) {
 			continue
 		}
 		if reason := omissionReason(c.Key, *c.Value, s.replicas); reason != "" {

@@ -43,9 +43,17 @@
 // A copied position is deleted only if the source's coordinator reports that it is deleted, and not
 // after the topic was switched, promoted, or deleted at the source.
 //
+// # Protection
+//
+// Records are copied only while the source lets every user access the topic, or the target
+// restricts it: by rejecting users without an ACL, or by having an ACL for it. So on a target with
+// allow.everyone.if.no.acl.found, a topic's ACLs are copied one round before its records.
+//
 // # The fence on Kafka
 //
-// The fence is an ACL that denies Write to User:*. With allow.everyone.if.no.acl.found, a topic's
+// The fence is a size limit that only transaction markers pass ([sizeLimit]). The journal has the
+// settings that it replaces, which mirrors copy in its place. If Kafka has an authorizer, an ACL
+// also denies Write to User:*, because clients give up at once on that error. With allow.everyone.if.no.acl.found, a topic's
 // first ACL would lock out its consumers, so a topic without ACLs also gets one that allows All.
 // Kafka hides that setting. It is inferred only for Kafka's own authorizers, and only if the user
 // has DescribeConfigs on the cluster and is not a super user. Neither ACL is copied. A switch that

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -24,19 +25,24 @@ type fence string
 const (
 	// manual means that nothing blocks writes: the operator has to stop the producers.
 	manual fence = "manual"
-	// byACL denies writes to all but super users.
+	// bySize sets sizeLimit on the source's topics.
+	bySize fence = "size"
+	// byACL denies writes to all but super users. It is combined with sizeLimit if possible.
 	byACL fence = "acl"
 	// readOnly sets mirror.source on the source's topics, which makes odradek reject writes to
 	// them.
 	readOnly fence = "read-only"
 )
 
+// applyTime is how long a broker may take to enforce a fence that it has received.
+const applyTime = time.Second
+
 // quietTime is how long the source must be unchanged before producers count as stopped.
-func (f fence) quietTime() time.Duration {
-	if f == manual {
-		return 10 * time.Second
+func (e *switchEntry) quietTime() time.Duration {
+	if e.Fence == readOnly || e.limited() {
+		return applyTime
 	}
-	return time.Second
+	return 10 * time.Second
 }
 
 const (
@@ -49,7 +55,8 @@ const (
 	movedAway = "moved"
 )
 
-// chooseFence returns the strongest fence that the source supports and permits for the topics.
+// chooseFence returns the fence that the source supports and permits for the topics, apart from
+// sizeLimit.
 func (l *Link) chooseFence(ctx context.Context, topics []string) (fence, error) {
 	supported, err := supportsMirrors(ctx, l.source)
 	if supported || err != nil && !isPermanent(err) {
@@ -70,21 +77,21 @@ func (l *Link) chooseFence(ctx context.Context, topics []string) (fence, error) 
 	return manual, nil
 }
 
-// planFence chooses how the switch stops the producers, and how it notices that they have stopped.
+// planFence chooses how the switch stops the producers.
 func (s *Switch) planFence(ctx context.Context, history *switchHistory) (err error) {
-	if s.entry.Fence, err = s.link.chooseFence(ctx, s.Topics); err != nil {
+	if s.entry.Fence, err = s.link.chooseFence(ctx, s.Topics); err != nil || s.entry.Fence == readOnly {
 		return err
 	}
-	service, err := DetectService(ctx, s.link.sourceClient)
-	s.quietTime = s.entry.Fence.quietTime()
-	if service == MSK && s.entry.Fence != readOnly { // its producers may use IAM even if this client does not
-		s.quietTime = manual.quietTime()
-		s.notef("%s: %s", IAMProducersProblem, StopIAMProducersRemedy)
+	if err := s.planSizeLimit(ctx, history); err != nil {
+		return err
 	}
-	if err == nil && s.entry.Fence == byACL {
-		err = s.planRules(ctx, history)
+	if s.entry.Fence == byACL {
+		return s.planRules(ctx, history)
 	}
-	return err
+	if s.entry.limited() {
+		s.entry.Fence = bySize
+	}
+	return nil
 }
 
 // validateReadOnly asks whether the fence readOnly can be set on the topics, and changes nothing.
@@ -107,9 +114,11 @@ func raiseFence(ctx context.Context, source *kgo.Client, e *switchEntry) error {
 		}
 		return setMirrorSources(ctx, source, values)
 	case byACL:
-		return changeFenceRules(ctx, source, e.Topics, createRules)
+		if err := changeFenceRules(ctx, source, e.Topics, createRules); err != nil {
+			return err
+		}
 	}
-	return nil
+	return setSizeLimit(ctx, source, e.Topics, true)
 }
 
 // liftFence reverts raiseFence, making the given source topics writable again. It does not check
@@ -124,26 +133,37 @@ func liftFence(ctx context.Context, source *kgo.Client, f fence, topics []movedT
 		}
 		return setMirrorSources(ctx, source, values)
 	case byACL:
-		return changeFenceRules(ctx, source, topics, deleteRules)
+		return errors.Join(setSizeLimit(ctx, source, topics, false), changeFenceRules(ctx, source, topics, deleteRules))
 	}
-	return nil
+	return setSizeLimit(ctx, source, topics, false)
 }
 
-// setMirrorSources sets mirror.source by topic name; an empty value removes it. Topics that don't
-// exist are skipped.
+// setMirrorSources sets mirror.source by topic name, as setTopicSettings does.
 func setMirrorSources(ctx context.Context, client *kgo.Client, values map[string]string) error {
-	if len(values) == 0 {
+	settings := map[string][]setting{}
+	for name, value := range values {
+		settings[name] = []setting{{config.MirrorSource, value}}
+	}
+	return setTopicSettings(ctx, client, settings)
+}
+
+// setTopicSettings changes settings by topic name; an empty value removes its key. Topics that don't
+// exist are skipped.
+func setTopicSettings(ctx context.Context, client *kgo.Client, settings map[string][]setting) error {
+	if len(settings) == 0 {
 		return nil
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	for name, value := range values {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: config.MirrorSource, Op: kmsg.IncrementalAlterConfigOpDelete}
-		if value != "" {
-			change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &value
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
+		for _, s := range settings[name] {
+			change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: s.key, Op: kmsg.IncrementalAlterConfigOpDelete}
+			if s.value != "" {
+				change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &s.value
+			}
+			resource.Configs = append(resource.Configs, change)
 		}
-		request.Resources = append(request.Resources, kmsg.IncrementalAlterConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change},
-		})
+		request.Resources = append(request.Resources, resource)
 	}
 	response, err := request.RequestWith(ctx, client)
 	if err != nil {
@@ -151,7 +171,7 @@ func setMirrorSources(ctx context.Context, client *kgo.Client, values map[string
 	}
 	for _, resource := range response.Resources {
 		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return fmt.Errorf("set %s of topic %s: %w", config.MirrorSource, resource.ResourceName, err)
+			return fmt.Errorf("set %s of topic %s: %w", settings[resource.ResourceName][0].key, resource.ResourceName, err)
 		}
 	}
 	return nil
@@ -168,9 +188,11 @@ func confirmFence(ctx context.Context, source *kgo.Client, e *switchEntry, topic
 		for _, name := range topics.names() {
 			denials = append(denials, denyWrites(name))
 		}
-		return confirmRules(ctx, source, topics, denials, true)
+		if err := confirmRules(ctx, source, topics, denials, true); err != nil {
+			return err
+		}
 	}
-	return nil
+	return confirmSizeLimit(ctx, source, topics, e.Topics, true)
 }
 
 // confirmLifted returns an error if any partition leader of the topics still blocks writes with the
@@ -183,9 +205,11 @@ func confirmLifted(ctx context.Context, source *kgo.Client, f fence, moved []mov
 	case f == readOnly:
 		return confirmMirrors(ctx, source, topics, func(value string) bool { return !strings.HasPrefix(value, switchingPrefix) })
 	case f == byACL:
-		return confirmRules(ctx, source, topics, fenceRules(moved), false)
+		if err := confirmRules(ctx, source, topics, fenceRules(moved), false); err != nil {
+			return err
+		}
 	}
-	return nil
+	return confirmSizeLimit(ctx, source, topics, moved, false)
 }
 
 // fenceIsAbsent reports whether no partition leader enforces the fence on the topics. It returns
@@ -203,7 +227,7 @@ func fenceIsAbsent(ctx context.Context, source *kgo.Client, f fence, moved []mov
 		return confirmLifted(ctx, source, f, moved)
 	}
 	wait := retryTimeout(attemptMin)
-	return wait.retry(ctx, absent) == nil && pause.For(ctx, f.quietTime()) && wait.retry(ctx, absent) == nil
+	return wait.retry(ctx, absent) == nil && pause.For(ctx, applyTime) && wait.retry(ctx, absent) == nil
 }
 
 // confirmMirrors checks that a change of mirror.source has taken effect. It returns an error unless
@@ -215,22 +239,26 @@ func confirmMirrors(ctx context.Context, client *kgo.Client, topics topicSet, ex
 		return err
 	}
 	for _, leader := range leaders {
-		broker := client.Broker(int(leader))
-		led, err := describeTopics(ctx, broker, func(name string) bool { return slices.Contains(topics[name].leaders, leader) }, config.MirrorSource)
-		if err != nil {
-			return err
-		}
-		for _, name := range topics.names() {
-			info, known := led[name]
-			if slices.Contains(topics[name].leaders, leader) && (!known || !slices.Equal(info.leaders, topics[name].leaders) || !expected(info.mirrorSource())) {
-				return fmt.Errorf("topic %s: broker %d has not applied the change yet (%s=%q)", name, leader, config.MirrorSource, info.mirrorSource())
-			}
-		}
-		if err := probeReplicas(ctx, broker, leader, led); err != nil {
+		if err := confirmLeader(ctx, client, leader, topics.ledBy(leader), expected); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// confirmLeader is confirmMirrors for one broker and the topics in which it leads partitions.
+func confirmLeader(ctx context.Context, client *kgo.Client, leader int32, topics topicSet, expected func(string) bool) error {
+	broker := client.Broker(int(leader))
+	led, err := describeTopics(ctx, broker, nameFilter(topics.names()...), config.MirrorSource)
+	if err != nil {
+		return err
+	}
+	for _, name := range topics.names() {
+		if info, known := led[name]; !known || !slices.Equal(info.leaders, topics[name].leaders) || !expected(info.mirrorSource()) {
+			return fmt.Errorf("topic %s: broker %d has not applied the change yet (%s=%q)", name, leader, config.MirrorSource, info.mirrorSource())
+		}
+	}
+	return probeReplicas(ctx, broker, leader, led)
 }
 
 // probeReplicas checks that a leader has applied to its replicas the mirror.source that it reports

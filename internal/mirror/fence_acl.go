@@ -281,7 +281,8 @@ func (s *Switch) planDenials(ctx context.Context, opposite *switchHistory) error
 
 // releaseTarget removes the ACLs with which a finished switch in the opposite direction blocked
 // writes to the target's topics. It is called for topics that are now copied back. A deny ACL has
-// no exceptions, so it would also block the mirror's writes.
+// no exceptions, so it would also block the mirror's writes. The sync round has already replaced
+// sizeLimit by the source's settings.
 func (l *Link) releaseTarget(ctx context.Context, topics []follow.Topic) error {
 	if l.sameOffsets || len(topics) == 0 {
 		return nil
@@ -305,12 +306,14 @@ func (l *Link) releaseTarget(ctx context.Context, topics []follow.Topic) error {
 		if err := changeFenceRules(ctx, l.targetClient, moved, deleteRules); err != nil {
 			return err
 		}
+		// Ignore the error: the copier repeats a write that a late leader rejects.
+		_ = retryTimeout(attemptMin).retry(ctx, func(ctx context.Context) error { return confirmLifted(ctx, l.targetClient, e.Fence, moved) })
 		if _, err := j.append(ctx, switchEntry{Switch: e.Switch, Phase: released, Topics: moved}); err != nil {
 			return err
 		}
 		for _, topic := range moved {
-			if topic.Deny {
-				l.notify("topic %s: removed the target's ACL that has denied writes since the switch; keep producers away from it until you switch back", topic.Name)
+			if topic.Deny || topic.Saved != nil {
+				l.notify("topic %s: the target accepts writes again, for the first time since the switch; keep producers away from it until you switch back", topic.Name)
 			}
 		}
 	}

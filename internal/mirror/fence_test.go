@@ -33,7 +33,7 @@ func (s *side) withhold(op kadm.ACLOperation, prefix string) {
 
 func (m migration) plan(o mirror.SwitchOptions) mirror.Plan {
 	m.t.Helper()
-	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*")})
+	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*"), AcceptOpenTarget: m.target.acceptsOpen})
 	testutil.Must(m.t, err)
 	defer link.Close()
 	o.Wait = 2 * time.Second

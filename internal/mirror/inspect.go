@@ -51,6 +51,13 @@ func (t topicSet) leaders() ([]int32, error) {
 	return slices.Compact(all), nil
 }
 
+// ledBy returns the topics in which a broker leads any partition.
+func (t topicSet) ledBy(leader int32) topicSet {
+	led := maps.Clone(t)
+	maps.DeleteFunc(led, func(_ string, info topicInfo) bool { return !slices.Contains(info.leaders, leader) })
+	return led
+}
+
 // nameFilter returns a filter that accepts the given names.
 func nameFilter(names ...string) func(string) bool {
 	sorted := slices.Sorted(slices.Values(names))

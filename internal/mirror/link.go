@@ -30,6 +30,11 @@ type Options struct {
 	// ReplicationFactor is the replication factor of new mirror topics. Zero selects that of the
 	// source topic, limited to the number of the target's brokers.
 	ReplicationFactor int
+	// AcceptOpenTarget copies a topic although the target allows users that the source rejects.
+	AcceptOpenTarget bool
+	// DropsLogin reports that the client has credentials for the source, but needs none for the
+	// target. The source's topics then count as protected even without an authorizer.
+	DropsLogin bool
 	// Name identifies the mirror on a target that assigns its own offsets. Only one process copies
 	// for each name. The default is the source's cluster ID.
 	Name string
@@ -274,7 +279,7 @@ func (l *Link) sync(ctx context.Context) error {
 	if err := errors.Join(released, groupsErr, aclsErr); err != nil {
 		return err
 	}
-	if round.pending {
+	if round.pending || round.awaitsACLs && len(rejectedACLs) == 0 {
 		return errPending
 	}
 	l.mu.Lock()

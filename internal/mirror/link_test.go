@@ -24,6 +24,8 @@ type side struct {
 	*brokertest.Cluster
 	client *kgo.Client
 	admin  *kadm.Client
+	// acceptsOpen is Options.AcceptOpenTarget for the links to this cluster.
+	acceptsOpen bool
 }
 
 func (s *side) options(more ...kgo.Opt) []kgo.Opt {
@@ -135,7 +137,7 @@ func selection(t *testing.T, topics string) mirror.Selection {
 func run(t *testing.T, source, target *side, topics string) (link *mirror.Link, kill func()) {
 	t.Helper()
 	link, err := mirror.Open(t.Context(), mirror.Options{
-		Source: source.options(), Target: target.options(), Selection: selection(t, topics), Tell: func(text string) { t.Log(text) },
+		Source: source.options(), Target: target.options(), Selection: selection(t, topics), AcceptOpenTarget: target.acceptsOpen, Tell: func(text string) { t.Log(text) },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -55,7 +56,7 @@ func (l *Link) readOffsets(ctx context.Context, topics []string) ([]topicOffsets
 	// Read the source's log start offsets before the target's progress. In the opposite order,
 	// records that were copied and then deleted between the two reads would look like a gap.
 	theirs, err := follow.ListBounds(ctx, l.sourceClient, topics)
-	if err != nil {
+	if err = cmp.Or(err, theirs.Unreachable); err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
 	var settings describedSettings
@@ -69,7 +70,7 @@ func (l *Link) readOffsets(ctx context.Context, topics []string) ([]topicOffsets
 		return nil, fmt.Errorf("target: %w", err)
 	}
 	ours, err := follow.ListBounds(ctx, l.targetClient, present)
-	if err != nil {
+	if err = cmp.Or(err, ours.Unreachable); err != nil {
 		return nil, fmt.Errorf("target: %w", err)
 	}
 	all := make([]topicOffsets, len(topics))

@@ -22,7 +22,7 @@ const (
 	sourceDialTimeout = time.Second
 )
 
-// Uncompared stands for the offsets of a source that is running, but does not report them.
+// Uncompared stands for the offsets of a source that is running, if either cluster does not report its own.
 const Uncompared = -1
 
 // SourcesAhead returns how many offsets the running source of each mirror topic is ahead, or
@@ -67,6 +67,7 @@ func SourcesAhead(ctx context.Context, target *kgo.Client, sources map[string]st
 		ahead[topic] = Uncompared
 	}
 	for topic, end := range ends {
+		ahead[topic] = Uncompared
 		if ours, err := mirrors.of("target", topic); err == nil {
 			ahead[topic] = max(end-ours.sum(), 0)
 		}

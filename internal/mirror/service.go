@@ -54,10 +54,3 @@ func usesIAM(client *kgo.Client) bool {
 	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
 	return slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return m.Name() == config.MSKIAM })
 }
-
-// IAMProducersProblem describes the limit of a switch from Amazon MSK.
-const IAMProducersProblem = "Kafka's ACLs don't apply to IAM identities, so a switch can't stop their producers"
-
-// StopIAMProducersRemedy is the remedy for IAMProducersProblem.
-const StopIAMProducersRemedy = "stop all producers, or deny them kafka-cluster:WriteData on the switched topics in their IAM policies; " +
-	"the switch waits until nothing has been written for 10 seconds"

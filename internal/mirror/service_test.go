@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
@@ -55,13 +56,16 @@ func TestSourceWithOnlyTheAPIsOfClients(t *testing.T) {
 			m.wantLine([]string{fmt.Sprint(report.Findings)}, want)
 		}
 
+		m.wantExposed("orders")
+		m.target.acceptsOpen = true
 		link, kill := run(t, m.source, m.target, "orders")
 		if err := link.CatchUp(ctx); err != nil || !strings.Contains(fmt.Sprint(link.UncopiedACLs()), "does not offer") {
 			t.Errorf("got error %v and the notes %q, want success and a note about the missing requests", err, link.UncopiedACLs())
 		}
 		kill()
 		m.wantLine(m.plan(mirror.SwitchOptions{SourceHasRegistry: true}).Notes, "odradek mirror schemas")
-		_, err = m.execute(mirror.SwitchOptions{}, nil)
+		m.wantProblem("--accept-writable-source")
+		_, err = m.execute(mirror.SwitchOptions{AcceptWritableSource: true}, nil)
 		testutil.Must(t, err)
 		wantSame(t, m.source, m.target, "orders", 1)
 		settings, err := m.target.admin.DescribeTopicConfigs(ctx, "orders")
@@ -96,6 +100,7 @@ func TestSwitchWaitsForProducersWithIAMIdentities(t *testing.T) {
 		m.source.Inject(brokertest.Fault{Key: kmsg.SASLAuthenticate, Respond: func(kmsg.Request) kmsg.Response {
 			return &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte("{}")}
 		}})
+		m.source.Inject(brokertest.Fault{Key: kmsg.IncrementalAlterConfigs, Error: kerr.TopicAuthorizationFailed})
 		iam := kgo.SASL(aws.Auth{AccessKey: "a", SecretKey: "s"}.AsManagedStreamingIAMMechanism())
 		var named atomic.Bool
 		tell := func(text string) {
@@ -106,9 +111,9 @@ func TestSwitchWaitsForProducersWithIAMIdentities(t *testing.T) {
 		link, err := mirror.Open(t.Context(), mirror.Options{Source: m.source.options(iam), Target: m.target.options(), Selection: selection(t, ".*"), Tell: tell})
 		testutil.Must(t, err)
 		defer link.Close()
-		s, err := link.PlanSwitch(t.Context(), mirror.SwitchOptions{Wait: time.Second})
+		s, err := link.PlanSwitch(t.Context(), mirror.SwitchOptions{Wait: time.Second, AcceptWritableSource: true})
 		testutil.Must(t, err)
-		m.wantLine(s.Notes, "kafka-cluster:WriteData")
+		m.wantLine(s.Notes, "can still write")
 
 		// Like an IAM identity, a super user is exempt from ACLs.
 		stopped := make(chan struct{})

@@ -54,7 +54,7 @@ func (s topicSettings) differences(topic string) (differences []SettingDifferenc
 
 // readSettings describes topics in both clusters.
 func (l *Link) readSettings(ctx context.Context, topics []string) (map[string]topicSettings, error) {
-	theirs, err := describeSettings(ctx, l.sourceClient, topics)
+	theirs, err := l.sourceSettings(ctx, topics)
 	if err != nil {
 		return nil, fmt.Errorf("settings of the source's topics: %w", err)
 	}

@@ -49,8 +49,12 @@ type step struct {
 func (s *Switch) steps() []step {
 	stop := map[fence]string{
 		manual:   "wait until the source has received no writes for 10 seconds: stop your producers",
+		bySize:   "lower max.message.bytes of the source's topics, so that they reject all records",
 		byACL:    "add ACLs that deny writes to the source's topics for all but super users",
 		readOnly: "make the source's topics read-only",
+	}
+	if s.entry.limited() {
+		stop[byACL] = "add ACLs that deny writes, and " + stop[bySize]
 	}
 	steps := []step{
 		{"stop: " + stop[s.entry.Fence], s.stop},
@@ -157,8 +161,8 @@ func (s *Switch) conclude(ctx context.Context, failure error) error {
 		return fmt.Errorf("%w; %w", failure, err)
 	case winner != nil:
 		return s.finish(ctx, winner) // only the response to the commit was lost
-	case s.entry.Fence == byACL && slices.ContainsFunc(s.entry.Topics, func(t movedTopic) bool { return !t.Deny }):
-		return fmt.Errorf("%w (the switch is undone; ACLs that denied writes before it remain)", failure)
+	case slices.ContainsFunc(s.entry.Topics, func(t movedTopic) bool { return s.entry.Fence == byACL && !t.Deny || t.Saved != nil && t.Saved.Kept }):
+		return fmt.Errorf("%w (the switch is undone; ACLs and settings that denied writes before it remain)", failure)
 	}
 	return fmt.Errorf("%w (producers can write to the source again)", failure)
 }
@@ -204,6 +208,9 @@ func (s *Switch) stop(ctx context.Context) error {
 	if err := s.timeout.retry(ctx, s.verifyPermissions); err != nil {
 		return err
 	}
+	if err := s.timeout.retry(ctx, s.refreshSaved); err != nil {
+		return fmt.Errorf("source: %w", err)
+	}
 	s.entry.Switch = strconv.FormatUint(rand.Uint64(), 36)
 	if err := s.record(ctx, stopping, s.entry.Topics); err != nil {
 		return err
@@ -242,7 +249,7 @@ func (s *Switch) drain(ctx context.Context) error {
 		case !settled || !maps.Equal(previous, state.ends):
 			s.reportWrites(previous, state)
 			previous, caughtUp = state.ends, false
-			if !pause.For(ctx, s.quietTime) {
+			if !pause.For(ctx, s.entry.quietTime()) {
 				return ctx.Err()
 			}
 		case caughtUp:

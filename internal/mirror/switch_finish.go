@@ -66,19 +66,22 @@ func (s *Switch) handOver(ctx context.Context, e *switchEntry) (changed []string
 		return nil, fmt.Errorf("target: %w", err)
 	}
 	var names []string
-	sums, final := ends.sums(), map[string]string{}
+	final := map[string]string{}
 	for _, topic := range e.Topics {
 		theirs, ours := source[topic.Name], target[topic.Name]
 		sameSource := SourceOf(l.sourceID, theirs.id) == topic.Source
 		fenced := sameSource && e.Fence == readOnly && theirs.mirrorSource() == switchingPrefix+e.Switch
 		handedOver := sameSource && e.Fence == readOnly && theirs.mirrorSource() == e.finalSource(topic)
+		unchanged, err := topic.isUnchanged(ctx, l.sourceClient, ends)
 		switch {
+		case err != nil:
+			return nil, fmt.Errorf("source: %w", err)
 		case SourceOf(l.targetID, ours.id) != topic.Target:
 			changed = append(changed, topic.Name+" was deleted at the target")
 			if fenced {
 				final[topic.Name] = topic.Previous
 			}
-		case sameSource && !handedOver && sums[topic.Name] != topic.End:
+		case sameSource && !handedOver && !unchanged:
 			changed = append(changed, topic.Name+" was written to at the source")
 		case !sameSource && !e.Placed:
 			// The source topic is gone, so there are no settings to copy. The target's topic is not

@@ -37,8 +37,9 @@ func (s *Switch) planObstacles(ctx context.Context, v *survey) error {
 	rejected, settingsErr := s.link.rejectedSettings(ctx, mirrors.names())
 	rejectedNew, newErr := s.link.rejectedInitialSettings(ctx, uncopied)
 	mismatched, logsErr := s.link.mismatchedLogs(ctx, mirrors.names())
-	s.Problems = slices.Concat(s.Problems, rejected, rejectedNew, mismatched)
-	err := errors.Join(settingsErr, newErr, logsErr, s.planFormats(ctx, mirrors))
+	fewer, replicasErr := s.fewerReplicas(ctx)
+	s.Problems = slices.Concat(s.Problems, rejected, rejectedNew, mismatched, fewer)
+	err := errors.Join(settingsErr, newErr, logsErr, replicasErr, s.planProtection(ctx), s.planFormats(ctx, mirrors))
 	if len(s.Problems) > 0 {
 		return nil // one of them, such as a missing permission, may be the cause of err
 	}
@@ -50,10 +51,11 @@ func (s *Switch) planObstacles(ctx context.Context, v *survey) error {
 func (s *Switch) verifyNoObstacles(ctx context.Context) error {
 	rejected, settingsErr := s.link.rejectedSettings(ctx, s.Topics)
 	mismatched, logsErr := s.link.mismatchedLogs(ctx, s.Topics)
-	if problems := slices.Concat(rejected, mismatched); len(problems) > 0 {
+	fewer, replicasErr := s.fewerReplicas(ctx)
+	if problems := slices.Concat(rejected, mismatched, fewer); len(problems) > 0 {
 		return permanentf("%s", strings.Join(problems, "; "))
 	}
-	return errors.Join(settingsErr, logsErr)
+	return errors.Join(settingsErr, logsErr, replicasErr)
 }
 
 // rejectedSettings returns a problem for each topic whose settings differ, and which the mirror can't correct.
@@ -92,7 +94,7 @@ func (l *Link) rejectedInitialSettings(ctx context.Context, topics []string) (pr
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	described, err := describeSettings(ctx, l.sourceClient, topics)
+	described, err := l.sourceSettings(ctx, topics)
 	if err != nil {
 		return nil, fmt.Errorf("settings of the source's topics: %w", err)
 	}

@@ -54,7 +54,7 @@ func TestSwitchChecksSettingsAgainBeforeItStopsProducers(t *testing.T) {
 // wantPlanned expects that the plan of a switch has problems with the given texts.
 func (m migration) wantPlanned(texts ...string) {
 	m.t.Helper()
-	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*")})
+	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*"), AcceptOpenTarget: m.target.acceptsOpen})
 	testutil.Must(m.t, err)
 	defer link.Close()
 	s, err := link.PlanSwitch(m.t.Context(), mirror.SwitchOptions{Wait: time.Second})

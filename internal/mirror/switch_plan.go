@@ -23,6 +23,10 @@ type SwitchOptions struct {
 	SkipCheck bool
 	// AcceptGaps allows the switch although the source deleted records before they were copied.
 	AcceptGaps bool
+	// AcceptFewerReplicas allows the switch although topics have fewer replicas on the target.
+	AcceptFewerReplicas bool
+	// AcceptWritableSource allows the switch although it can't stop all of the source's producers.
+	AcceptWritableSource bool
 	// AllowEveryone is the source's allow.everyone.if.no.acl.found. If nil, it is detected.
 	AllowEveryone *bool
 	// SourceHasRegistry reports that the source's clients use a schema registry.
@@ -57,11 +61,11 @@ type Switch struct {
 	interrupted []*switchEntry          // earlier switches of the selected topics that are still open
 	selected    map[string]kadm.TopicID // the source's topics when the switch was planned
 	entry       switchEntry
-	quietTime   time.Duration // how long the source must be unchanged before it counts as drained
-	fenced      bool          // the fence was requested, so it may be in place
-	ends        offsetSet     // end offsets of the source, once it is drained
-	undeleted   []string      // notes on deleted records that the target still has
-	compared    atomic.Int64  // partitions that the check has finished
+	fenced      bool         // the fence was requested, so it may be in place
+	settled     offsetSet    // under sizeLimit, where each partition ended once it had no open transaction
+	ends        offsetSet    // end offsets of the source, once it is drained
+	undeleted   []string     // notes on deleted records that the target still has
+	compared    atomic.Int64 // partitions that the check has finished
 	result      SwitchResult
 }
 
@@ -295,7 +299,10 @@ func (l *Link) wasSwitched(ctx context.Context, v *survey, name string) (bool, e
 		return source.mirrorSource() == c.owner.finalSource(*c.movedTopic), nil
 	}
 	ends, err := listOffsets(ctx, l.sourceClient, topicSet{name: source}, logEnd)
-	return ends.sums()[name] == c.End, err
+	if err != nil {
+		return false, err
+	}
+	return c.isUnchanged(ctx, l.sourceClient, ends)
 }
 
 // excludeAdvice ends the error message about a target topic that conflicts with the source's. It

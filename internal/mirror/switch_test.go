@@ -75,7 +75,7 @@ func (m migration) wantOrdinary(topic string) {
 
 // execute runs a switch, and calls atStep at the start of each step.
 func (m migration) execute(o mirror.SwitchOptions, atStep func(int)) (*mirror.SwitchResult, error) {
-	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*")})
+	link, err := mirror.Open(m.t.Context(), mirror.Options{Source: m.source.options(), Target: m.target.options(), Selection: selection(m.t, ".*"), AcceptOpenTarget: m.target.acceptsOpen})
 	testutil.Must(m.t, err)
 	defer link.Close()
 	o.Wait = 2 * time.Second
@@ -223,6 +223,7 @@ func TestSwitchedTopicIsNoFailureUntilItsSourceChanges(t *testing.T) {
 		_, err := m.execute(mirror.SwitchOptions{}, nil)
 		testutil.Must(m.t, err)
 		m.copyOnce()
+		m.source.setConfig("orders", "max.message.bytes", "1000")
 		m.wantWritable(m.source, "orders", true)
 		m.wantOrdinary("orders")
 	})

@@ -50,6 +50,9 @@ func (s *Switch) fencedSource(ctx context.Context) (state sourceState, err error
 	if state.ends, err = listOffsets(ctx, client, state.topics, logEnd); err != nil {
 		return state, err
 	}
+	if err := s.skipNewMarkers(ctx, stable, state.ends); err != nil {
+		return state, err
+	}
 	state.unsettled = slices.DeleteFunc(state.ends.partitions(), func(p follow.Partition) bool { return stable[p] == state.ends[p] })
 	// List the topics again from a leader that enforces the fence. Its metadata includes every
 	// topic and partition that was created before the fence.
@@ -211,6 +214,12 @@ func (s *Switch) verifyTopics(ctx context.Context) error {
 	for i := range s.entry.Topics {
 		topic := &s.entry.Topics[i]
 		topic.Target, topic.End = SourceOf(l.targetID, target[topic.Name].id), sums[topic.Name]
+		if topic.Saved != nil {
+			topic.Ends = make([]int64, len(source.topics[topic.Name].leaders))
+			for index := range topic.Ends {
+				topic.Ends[index] = source.ends[follow.Partition{Topic: topic.Name, Index: int32(index)}]
+			}
+		}
 	}
 	return s.prepareHandOver(ctx)
 }
@@ -240,6 +249,9 @@ func (s *Switch) verifyOffsets(ctx context.Context, source sourceState, target t
 	bounds := map[offsetKind]offsetSet{}
 	for _, kind := range []offsetKind{logStart, lastStable, logEnd} {
 		offsets, err := listOffsets(ctx, s.link.targetClient, target, kind)
+		if err == nil && kind != logStart {
+			err = skipMarkers(ctx, s.link.targetClient, s.settled, offsets)
+		}
 		if err != nil {
 			return fmt.Errorf("target: %w", err)
 		}

@@ -21,7 +21,7 @@ const JournalTopic = transact.StatePrefix + "switch.journal"
 
 const (
 	journalReplicas = 3
-	// entryBytesMax bounds an entry, which needs about 150 bytes per topic.
+	// entryBytesMax bounds an entry, which needs about 300 bytes per topic.
 	entryBytesMax = 8 << 20
 )
 
@@ -70,6 +70,9 @@ type movedTopic struct {
 	Source string `json:"source"`
 	Target string `json:"target,omitempty"`
 	End    int64  `json:"end,omitempty"`
+	// Saved is set if the switch sets sizeLimit. Ends then holds the terms of End.
+	Saved *savedSettings `json:"saved,omitempty"`
+	Ends  []int64        `json:"ends,omitempty"`
 	// Previous is the source's mirror.source before the switch.
 	Previous string `json:"previous,omitempty"`
 	// Deny and Allow report whether the switch adds the denyWrites and allowAll ACLs for the topic.

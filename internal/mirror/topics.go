@@ -52,10 +52,13 @@ func isTemporary(err error) bool {
 type topicRound struct {
 	copied  []follow.Topic
 	skipped map[string]error
-	// mirrored are the topics whose ACLs follow the source: those that are copied or paused.
+	// mirrored are the topics whose ACLs follow the source: those that are copied, paused,
+	// or waiting for them.
 	mirrored []string
 	// pending is set if a topic had a temporary error.
 	pending bool
+	// awaitsACLs is set if a topic is skipped until its ACLs are copied.
+	awaitsACLs bool
 	// failed has an error for each topic whose records are copied, but not all settings, and one if
 	// the selection names topics that the source does not have.
 	failed []error
@@ -66,7 +69,8 @@ type topicView struct {
 	target       kadm.Metadata
 	theirs, ours describedSettings
 	finished     map[string]bool
-	// defaults, resumer and switches are read when the first topic needs them.
+	// These are read when the first topic needs them.
+	exposure func(topic string) error
 	defaults func() []kadm.Config
 	resumer  func() (*transact.Resumer, error)
 	switches func() (*switchHistory, error)
@@ -101,7 +105,9 @@ func (l *Link) syncTopics(ctx context.Context) (round topicRound, err error) {
 			topic, err = before, nil
 		}
 		round.pending = round.pending || temporary
-		if err == nil || errors.Is(err, errPaused) {
+		round.awaitsACLs = round.awaitsACLs || errors.Is(err, errAwaitsACLs)
+		expected := errors.Is(err, errPaused) || errors.Is(err, errAwaitsACLs)
+		if err == nil || expected {
 			round.mirrored = append(round.mirrored, name)
 		}
 		if err == nil {
@@ -109,7 +115,7 @@ func (l *Link) syncTopics(ctx context.Context) (round topicRound, err error) {
 			continue
 		}
 		// A topic that was just deleted is still listed for a moment.
-		if round.skipped[name] = err; !errors.Is(err, errPaused) && !errors.Is(err, errPending) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if round.skipped[name] = err; !expected && !errors.Is(err, errPending) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			l.notify("topic %s is not mirrored: %v", name, err)
 		}
 	}
@@ -121,7 +127,7 @@ func (l *Link) viewTopics(ctx context.Context, source kadm.TopicDetails) (view t
 		return view, fmt.Errorf("topics of the target: %w", err)
 	}
 	// syncTopic reports each topic whose settings the user may not read.
-	if view.theirs, err = describeSettings(ctx, l.sourceClient, source.Names()); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+	if view.theirs, err = l.sourceSettings(ctx, source.Names()); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return view, fmt.Errorf("settings of the source's topics: %w", err)
 	}
 	present := slices.DeleteFunc(source.Names(), func(name string) bool { return !view.target.Topics.Has(name) })
@@ -132,6 +138,7 @@ func (l *Link) viewTopics(ctx context.Context, source kadm.TopicDetails) (view t
 	// restores the settings, so a round that sees the restored settings also sees the marker, and
 	// does not override them again.
 	view.finished, err = l.finishedTopics(ctx, source)
+	view.exposure = l.exposure(ctx)
 	view.defaults = sync.OnceValue(func() []kadm.Config { return l.targetDefaults(ctx) })
 	view.switches = sync.OnceValues(func() (*switchHistory, error) { return switchLog{client: l.sourceClient}.read(ctx) })
 	view.resumer = sync.OnceValues(func() (*transact.Resumer, error) {
@@ -175,16 +182,25 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	case l.belongsToTarget(valueOf(theirs, config.MirrorSource), from.ID, valueOf(view.ours[name].Configs, config.MirrorSource)):
 		return topic, l.explainMark(from, valueOf(theirs, config.MirrorSource), view)
 	case !view.target.Topics.Has(name):
+		exposed := view.exposure(name)
+		if exposed != nil && !errors.Is(exposed, errAwaitsACLs) {
+			return topic, exposed
+		}
 		settings.target = view.defaults()
 		settings.replicas = cmp.Or(max(l.options.ReplicationFactor, 0), min(from.Partitions.NumReplicas(), len(view.target.Brokers)))
 		topic.MirrorID, err = l.create(ctx, from, settings)
-		return topic, err
+		return topic, cmp.Or(err, exposed)
 	}
 	if settings.target, err = view.ours.of(name); err != nil {
 		return topic, err
 	}
 	if err := l.checkIdentity(ctx, topic, settings.target, view); err != nil {
 		return topic, err
+	}
+	// This precedes the settings, which would lift the fence of an earlier switch.
+	exposed := view.exposure(name)
+	if exposed != nil && !errors.Is(exposed, errAwaitsACLs) {
+		return topic, exposed
 	}
 	if err := l.addPartitions(ctx, from, to); err != nil {
 		return topic, err
@@ -197,7 +213,7 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	if valueOf(settings.target, config.MirrorPaused) == "true" {
 		return topic, errPaused
 	}
-	return topic, nil
+	return topic, exposed
 }
 
 // belongsToTarget reports whether the source's topic is itself a mirror of the target's. theirs and

@@ -103,7 +103,7 @@ func (m *Migration) checkSwitched(r *migrate.Report, violate violateFunc) {
 				violate("source-locked", "%s can't be read at the source after the switch: %s", partition, theirs.ReadError)
 			case ours.WriteError+ours.ReadError != "":
 				violate("switch-loses-topic", "%s rejects clients at the target: %s%s", partition, ours.WriteError, ours.ReadError)
-			case r.SourceFenced && theirs.WriteError == "":
+			case theirs.WriteError == "":
 				violate("both-writable", "%s accepts records at the source after the switch", partition)
 			default:
 				if detail := differentRecords(theirs.Records, ours.Records, compacted, r.SameOffsets); detail != "" {

@@ -52,7 +52,7 @@ func TestMigrationGuarantee(t *testing.T) {
 		{"a failure leaves the fence", "source-locked", func(r *report) { r.Outcome = migrate.Reverted }},
 		{"a failure promotes", "both-writable", func(r *report) { r.Outcome, r.Source, r.SameOffsets = migrate.Reverted, topics(0, ""), true }},
 	} {
-		r := report{Move: 1, Outcome: migrate.Switched, SourceFenced: true, Source: topics(0, "rejected"), Target: topics(10, "")}
+		r := report{Move: 1, Outcome: migrate.Switched, Source: topics(0, "rejected"), Target: topics(10, "")}
 		test.change(&r)
 		line, _ := json.Marshal(r)
 		var got violationKinds

@@ -26,12 +26,9 @@ func (c *checker) checkACLs(ctx context.Context) {
 		}
 		return err
 	})
-	if errors.Is(err, kerr.SecurityDisabled) {
-		c.add(Task, "the cluster has no authorizer, so a switch can't stop its producers", "Stop them yourself when the switch asks for it")
-	} else if passing.IsUnsupported(err) {
-		c.add(Task, "the cluster does not offer Kafka's ACL requests, so its permissions are not copied, and a switch can't stop its producers",
-			"Add ACLs on odradek, and stop the producers yourself when the switch asks for it")
-	} else if err != nil {
+	if passing.IsUnsupported(err) {
+		c.add(Task, "the cluster does not offer Kafka's ACL requests, so its permissions are not copied", "Add ACLs on odradek before you start the mirror")
+	} else if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
 		c.addUnchecked("the ACLs", "Describe on the cluster", err)
 	}
 	var examined []doctor.ACL

@@ -29,7 +29,6 @@ func (c *checker) checkService(ctx context.Context) {
 	}
 	switch service {
 	case mirror.MSK:
-		c.add(Task, mirror.IAMProducersProblem, capitalize(mirror.StopIAMProducersRemedy))
 		c.add(Unseen, "schemas in the AWS Glue Schema Registry, which are not copied", "Keep using that registry for the records that refer to it")
 	case mirror.EventHubs:
 		c.add(Unseen, "clients that use AMQP or HTTP, their checkpoints, and schemas in the Azure Schema Registry", "Move these clients to Kafka's protocol first")

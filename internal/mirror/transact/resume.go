@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/commitlog"
 	"odradek/broker/record"
 	"odradek/internal/mirror/follow"
 )
@@ -165,7 +166,11 @@ func (s *logSide) read(ctx context.Context, from, to int64) (map[int64]*kgo.Reco
 // used to be a mirror of the target, and only the records that it has received since are copied. If
 // needMatch is set, at least one record must be present in both logs.
 func (l *logs) adopt(ctx context.Context, needMatch bool) (*Progress, error) {
-	end := l.target.End
+	end, err := l.sharedEnd(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l.target.End = end
 	if end == l.target.Start {
 		return l.identified(&Progress{Next: l.source.Start, Runs: []Run{{Source: l.source.Start, Target: end}}}), nil
 	}
@@ -190,6 +195,45 @@ func (l *logs) adopt(ctx context.Context, needMatch bool) (*Progress, error) {
 		}
 	}
 	return l.identified(&Progress{Next: end, Runs: []Run{{from, from, end - from}}}), nil
+}
+
+// sharedEnd returns the target's end offset without the transaction markers that it appended after a
+// switch had moved the topic away. Its producers could still start transactions then.
+func (l *logs) sharedEnd(ctx context.Context) (int64, error) {
+	end, err := l.target.endOfRecords(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("target: %w", err)
+	}
+	for batch, err := range follow.Scan(ctx, l.source.client, l.source.Partition, max(end, l.source.Start), min(l.target.End, l.source.End)) {
+		if err != nil {
+			return 0, fmt.Errorf("source: %w", err)
+		}
+		if !batch.IsControl() || batch.ProducerID() < commitlog.ForeignProducers {
+			break
+		}
+		end = batch.NextOffset()
+	}
+	return end, nil
+}
+
+// endOfRecords returns the offset after the last batch that is not a transaction marker, or the log
+// start offset if there is none.
+func (s *logSide) endOfRecords(ctx context.Context) (int64, error) {
+	for to, window := s.End, int64(1); to > s.Start; to, window = to-window, 2*window {
+		end := int64(-1)
+		for batch, err := range follow.Scan(ctx, s.client, s.Partition, max(to-window, s.Start), to) {
+			if err != nil {
+				return 0, err
+			}
+			if !batch.IsControl() {
+				end = batch.NextOffset()
+			}
+		}
+		if end >= 0 {
+			return end, nil
+		}
+	}
+	return s.Start, nil
 }
 
 // compareCompactedTails checks that the target's last records are consistent with a compacted

@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/config"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
 	"odradek/internal/mirror"
@@ -33,6 +34,7 @@ type mirrorOptions struct {
 	topics, exclude, groups []string
 	name                    string
 	output                  cmdutil.Format
+	acceptOpenTarget        bool
 	sourceHasRegistry       bool // set by openClusters
 }
 
@@ -54,6 +56,14 @@ func (o *mirrorOptions) addSourceFlags(command *cobra.Command) {
 	flags.StringVar(&o.fromConfig, "from-config", "", "properties file with Kafka's client keys for the source")
 }
 
+// addCopyFlags adds the flags of the commands that copy.
+func (o *mirrorOptions) addCopyFlags(command *cobra.Command) {
+	o.addFlags(command, true)
+	flags := command.Flags()
+	flags.StringArrayVar(&o.groups, "groups", []string{".*"}, "consumer groups whose offsets are copied, in the same form as --topics")
+	flags.BoolVar(&o.acceptOpenTarget, "accept-open-target", false, "copy topics that the source protects, although the target lets every user access them")
+}
+
 // addCommonFlags adds the flags that belong to neither cluster.
 func (o *mirrorOptions) addCommonFlags(command *cobra.Command) {
 	flags := command.Flags()
@@ -72,8 +82,14 @@ func (o *mirrorOptions) open(command *cobra.Command, replicas int) (*mirror.Link
 	out := cmdutil.Escaped(command.ErrOrStderr())
 	return mirror.Open(command.Context(), mirror.Options{
 		Source: source.Options(), Target: target.Options(), Selection: selection, ReplicationFactor: replicas, Name: o.name,
+		AcceptOpenTarget: o.acceptOpenTarget, DropsLogin: hasCredentials(source.Config) && !hasCredentials(target.Config),
 		Tell: func(text string) { fmt.Fprintln(out, "odradek: "+text) },
 	})
+}
+
+// hasCredentials reports whether a client identifies itself, by SASL or by a certificate.
+func hasCredentials(c *config.Client) bool {
+	return c.Login != nil || c.Token != nil || c.IAM != nil || c.TLS != nil && c.TLS.KeystoreLocation+c.TLS.KeystoreKey != ""
 }
 
 // openClusters parses the selection and checks that both clusters are reachable.
@@ -129,9 +145,8 @@ func Command() *cobra.Command {
 			"  odradek mirror --from kafka-1:9092 --to localhost:9092 --topics 'orders,payments-.*' --once",
 		Args: cmdutil.NoArgs,
 	}
-	o.addFlags(command, true)
+	o.addCopyFlags(command)
 	flags := command.Flags()
-	flags.StringArrayVar(&o.groups, "groups", []string{".*"}, "consumer groups whose offsets are copied, in the same form as --topics")
 	flags.BoolVar(&once, "once", false, "exit once the source's current records are copied")
 	flags.IntVar(&replicas, "replication-factor", 0, "replicas of new mirrors (default: as many as at the source, if there are enough nodes)")
 	flags.StringVar(&cpuProfile, "cpu-profile", "", "write a CPU profile to this file, complete when the command ends (for go tool pprof)")
@@ -308,9 +323,12 @@ func printMirrorStatus(out io.Writer, topics []mirror.TopicState) error {
 	return nil
 }
 
-// withMirrors connects to the target and calls do with the selected mirror topics and their sources.
+// withMirrors connects to the target and calls do with the topics that list selects, and their sources.
 // It then prints the topics, labeled with done, and fails if --topics names others too.
-func (o *mirrorOptions) withMirrors(command *cobra.Command, done string, do func(client *kgo.Client, sources map[string]string) error) error {
+func (o *mirrorOptions) withMirrors(
+	command *cobra.Command, done string, list func(context.Context, *kgo.Client, mirror.Selection) (map[string]string, error),
+	do func(client *kgo.Client, sources map[string]string) error,
+) error {
 	selection, err := o.selection()
 	if err != nil {
 		return err
@@ -324,7 +342,7 @@ func (o *mirrorOptions) withMirrors(command *cobra.Command, done string, do func
 		return err
 	}
 	defer client.Close()
-	mirrors, err := mirror.Mirrors(command.Context(), client, selection)
+	mirrors, err := list(command.Context(), client, selection)
 	if err != nil {
 		return err
 	}
@@ -354,7 +372,7 @@ func mirrorPauseCommand(paused bool) *cobra.Command {
 	}
 	o.addFlags(command, false)
 	command.RunE = func(command *cobra.Command, _ []string) error {
-		return o.withMirrors(command, done, func(client *kgo.Client, sources map[string]string) error {
+		return o.withMirrors(command, done, mirror.Mirrors, func(client *kgo.Client, sources map[string]string) error {
 			return mirror.Pause(command.Context(), client, paused, slices.Sorted(maps.Keys(sources))...)
 		})
 	}

@@ -20,29 +20,33 @@ import (
 
 func mirrorPromoteCommand() *cobra.Command {
 	var o mirrorOptions
+	var acceptLoss bool
 	command := &cobra.Command{
 		Use:   "promote",
 		Short: "Turn mirrors into ordinary topics, with their current contents",
 		Long: "Turns mirrors into ordinary topics: they accept records from producers, and nothing more is copied to them. Open transactions are aborted. The source may be down.\n" +
-			"Without --topics, the command fails if it finds that the source is running, and is ahead or cannot be compared. Use odradek mirror switch then, which copies all records first.",
+			"The command fails if it finds that the source is running, and is ahead or cannot be compared. Use odradek mirror switch then, which copies all records first.\n" +
+			"If a partition is unavailable, the others are promoted, and the command fails. Repeat it to finish.",
 		Example: "  odradek mirror promote --to localhost:9092 --topics orders", Args: cmdutil.NoArgs,
 	}
 	o.addFlags(command, false)
 	o.dryRun.AddFlag(command.Flags())
+	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "promote without checking whether a running source has records that the mirrors lack")
 	command.RunE = func(command *cobra.Command, _ []string) error {
-		return o.withMirrors(command, "promoted", func(client *kgo.Client, sources map[string]string) error {
+		return o.withMirrors(command, "promoted", mirror.Promotable, func(client *kgo.Client, sources map[string]string) error {
+			topics := slices.Sorted(maps.Keys(sources))
+			maps.DeleteFunc(sources, func(_, source string) bool { return source == "" }) // these accept producers already
 			var ahead map[string]int64
-			if !command.Flags().Changed("topics") {
+			if !acceptLoss && len(sources) > 0 {
 				// Any other failure must not hold up a failover. It leads to checkAhead's warning.
 				err := permission.Require(command.Context(), client, permission.OnTopic(mirror.HealthTopic, permission.Read)...)
 				if _, ok := errors.AsType[permission.Missing](err); ok {
-					return fmt.Errorf("nothing was promoted, because the source can't be checked: %w; to skip the check, select the topics, as with --topics '.*'", err)
+					return fmt.Errorf("nothing was promoted, because the source can't be checked: %w; to skip the check, use --accept-loss", err)
 				}
 				fmt.Fprintln(command.ErrOrStderr(), "odradek: checking whether the source is running and ahead")
 				ahead = mirror.SourcesAhead(command.Context(), client, sources, remote.IsSecured)
 			}
-			topics := slices.Sorted(maps.Keys(sources))
-			if err := checkAhead(command.ErrOrStderr(), topics, ahead); err != nil {
+			if err := checkAhead(command.ErrOrStderr(), slices.Sorted(maps.Keys(sources)), ahead); err != nil {
 				return err
 			}
 			if o.dryRun.Enabled {
@@ -68,11 +72,11 @@ func checkAhead(stderr io.Writer, topics []string, ahead map[string]int64) error
 	}
 	if len(behind) > 0 {
 		return fmt.Errorf("nothing was promoted, because the source is running and has offsets that these mirrors lack: %s; "+
-			"odradek mirror switch copies them first; to promote without them, select the topics, as with --topics '.*'", strings.Join(behind, ", "))
+			"odradek mirror switch copies them first; to promote without them, use --accept-loss", strings.Join(behind, ", "))
 	}
 	if len(uncompared) > 0 {
-		return fmt.Errorf("nothing was promoted, because a broker of the source is running, but did not report its offsets to a client without credentials: %s; "+
-			"odradek mirror switch copies any missing records first; to promote without them, select the topics, as with --topics '.*'", strings.Join(uncompared, ", "))
+		return fmt.Errorf("nothing was promoted, because a broker of the source is running, but its offsets can't be compared without a running mirror or with an unavailable partition: %s; "+
+			"odradek mirror switch copies any missing records first; to promote without them, use --accept-loss", strings.Join(uncompared, ", "))
 	}
 	if len(unknown) > 0 {
 		fmt.Fprintf(stderr, "odradek: warning: these mirrors were not compared with their source, and may lack its latest records: %s\n", strings.Join(unknown, ", "))

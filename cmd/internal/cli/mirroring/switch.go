@@ -37,12 +37,13 @@ func mirrorSwitchCommand() *cobra.Command {
 			"  odradek mirror switch --from kafka-1:9092 --undo --execute",
 		Args: cmdutil.NoArgs,
 	}
-	o.addFlags(command, true)
+	o.addCopyFlags(command)
 	flags := command.Flags()
-	flags.StringArrayVar(&o.groups, "groups", []string{".*"}, "consumer groups whose offsets are copied, in the same form as --topics")
 	flags.BoolVar(&o.execute, "execute", false, "perform the switch; without this flag, only the plan is shown")
 	flags.BoolVar(&o.SkipCheck, "skip-check", false, "don't compare the records, which reads all of them from both clusters")
 	flags.BoolVar(&o.AcceptGaps, "accept-gaps", false, "switch although the source deleted records before they were copied")
+	flags.BoolVar(&o.AcceptFewerReplicas, "accept-fewer-replicas", false, "switch although topics have fewer replicas on the target than on the source")
+	flags.BoolVar(&o.AcceptWritableSource, "accept-writable-source", false, "switch although the source can't be made to reject all producers; stop them yourself first")
 	flags.BoolVar(&o.undo, "undo", false, "undo a switch that was killed before its commit; does not contact the target")
 	flags.BoolVar(&o.allowsEveryone, allowsEveryoneFlag, false, "give the source's allow.everyone.if.no.acl.found, =true or =false, if the plan asks for it (default: detected)")
 	command.RunE = func(command *cobra.Command, _ []string) error {
@@ -146,7 +147,7 @@ func (o *switchOptions) executeSwitch(command *cobra.Command, s *mirror.Switch) 
 
 func (o *switchOptions) undoSwitch(command *cobra.Command) error {
 	// These flags are accepted, so that --undo can be added to the command that was interrupted.
-	for _, flag := range []string{"to", "to-config", "name", "groups", "skip-check", "accept-gaps", allowsEveryoneFlag} {
+	for _, flag := range []string{"to", "to-config", "name", "groups", "skip-check", "accept-gaps", "accept-open-target", "accept-fewer-replicas", "accept-writable-source", allowsEveryoneFlag} {
 		if command.Flags().Changed(flag) {
 			fmt.Fprintf(command.ErrOrStderr(), "odradek: --%s has no effect with --undo\n", flag)
 		}

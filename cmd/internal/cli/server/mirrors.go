@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -154,7 +155,8 @@ func (m *runningMirrors) runWhileOwner(ctx context.Context, b *broker.Broker, no
 		return err
 	}
 	link, err := mirror.Open(ctx, mirror.Options{
-		Source: source.Options(), Target: web.ClientOptions(b.Membership()), Selection: selection, Tell: func(text string) { logger.Warn(text) },
+		Source: source.Options(), Target: web.ClientOptions(b.Membership()), Selection: selection,
+		AcceptOpenTarget: strings.EqualFold(strings.TrimSpace(source.Settings[mirror.OpenTargetKey]), "true"), Tell: func(text string) { logger.Warn(text) },
 	})
 	if err != nil {
 		return err
