@@ -51,6 +51,10 @@ func (m *Machine) end(to coord.Caller, r EndRequest, mayWait bool, now time.Time
 		return coord.Effects{}
 	case t.preparing() && (t.state == outcome || r.Version >= epochBumpVersion && !retry):
 		return reply(to, errorResponse(kerr.ConcurrentTransactions))
+	case retry && r.Commit && (t.state == PrepareAbort || t.state == CompleteAbort):
+		// The coordinator has aborted the transaction, for example at its timeout. Applications recover
+		// from this error, but not from INVALID_TXN_STATE (KAFKA-20785).
+		return reply(to, errorResponse(kerr.ProducerFenced))
 	case t.preparing():
 		return reply(to, errorResponse(kerr.InvalidTxnState))
 	case t.state == Ongoing:
