@@ -72,7 +72,7 @@ func (m *Machine) addOffset(c *commit, topic string, index int32, o offset, text
 	if text != nil {
 		o.metadata = *text
 	}
-	if len(o.metadata) <= m.cfg.MetadataBytesMax {
+	if !m.isTooLarge(o.metadata) {
 		c.offsets[groupPartition{c.group, topic, index}] = o
 		c.accepted++
 	}

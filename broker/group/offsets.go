@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"time"
+	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,7 +44,7 @@ func (m *Machine) Commit(to coord.Caller, req *kmsg.OffsetCommitRequest, now tim
 			if part.Metadata != nil {
 				o.metadata = *part.Metadata
 			}
-			if len(o.metadata) > m.cfg.MetadataBytesMax {
+			if m.isTooLarge(o.metadata) {
 				one.ErrorCode = kerr.OffsetMetadataTooLarge.Code
 			} else {
 				e.Records = append(e.Records, offsetRecord(req.Group, topic.Topic, part.Partition, o))
@@ -207,4 +208,10 @@ func (g *group) eachOffset(visit func(topic string, index int32, o offset)) {
 			visit(topic, index, g.offsets[topic][index])
 		}
 	}
+}
+
+// isTooLarge reports whether an offset's metadata exceeds offset.metadata.max.bytes. Despite the key's
+// name, Kafka counts UTF-16 code units.
+func (m *Machine) isTooLarge(metadata string) bool {
+	return len(metadata) > m.cfg.MetadataBytesMax && len(utf16.Encode([]rune(metadata))) > m.cfg.MetadataBytesMax
 }

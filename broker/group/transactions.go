@@ -135,7 +135,7 @@ func (m *Machine) CommitInTransaction(to coord.Caller, req *kmsg.TxnOffsetCommit
 			if part.Metadata != nil {
 				o.metadata = *part.Metadata
 			}
-			if len(o.metadata) > m.cfg.MetadataBytesMax {
+			if m.isTooLarge(o.metadata) {
 				one.ErrorCode = kerr.OffsetMetadataTooLarge.Code
 			} else {
 				e.Records = append(e.Records, offsetRecord(req.Group, topic.Topic, part.Partition, o))

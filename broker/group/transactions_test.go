@@ -203,6 +203,15 @@ func TestTransactionalCommitValidatesMember(t *testing.T) {
 	}, 1, 0), kerr.OffsetMetadataTooLarge)
 }
 
+func TestMetadataLimitCountsCharacters(t *testing.T) {
+	m := &Machine{cfg: Config{MetadataBytesMax: 3}}
+	for metadata, want := range map[string]bool{"日本語": false, "a😀": false, "😀😀": true, "abcd": true} {
+		if got := m.isTooLarge(metadata); got != want {
+			t.Errorf("%q: too large is %t, want %t", metadata, got, want)
+		}
+	}
+}
+
 func TestTxnCommitWithWrongMemberEpochIsIllegalGeneration(t *testing.T) {
 	for _, join := range []string{"a consumer id=a topics=t rebalance=30", "a streams id=a process=p"} {
 		w := newTxnWorld(t)
