@@ -159,10 +159,10 @@ func (g *Gate) authenticate(r *http.Request, peer *Peer) (identity broker.Identi
 	} else {
 		credentials.User, credentials.Password, _ = r.BasicAuth()
 	}
-	err = broker.ErrUnauthenticated
-	if authorization == "" || credentials.User != "" || credentials.Token != "" {
-		identity, err = g.Cluster.Identify(credentials)
+	if credentials.User == "" && credentials.Token == "" {
+		credentials.Token = authorization // No listener accepts it, and a node without security ignores it.
 	}
+	identity, err = g.Cluster.Identify(credentials)
 	if !errors.Is(err, broker.ErrUnauthenticated) {
 		return identity, err
 	}

@@ -41,11 +41,15 @@ func (c *Config) isStrict() bool { return c.ValidateNewSchemas == nil || *c.Vali
 
 func isSet(option *bool) bool { return option != nil && *option }
 
-// inScope returns the most specific setting for a subject: its own, its context's, or the global
-// context's. ok is false if there is none.
+// scopes returns where a subject's settings may be, the most specific first: at the subject, at its
+// context, and at the global context.
+func scopes(subject string) [3]string {
+	return [3]string{subject, ParseSubject(subject).contextPrefix(), Subject{Context: globalContext}.contextPrefix()}
+}
+
+// inScope returns the most specific setting for a subject. ok is false if there is none.
 func inScope[T any](settings *btree.Map[string, T], subject string) (value T, ok bool) {
-	at := ParseSubject(subject)
-	for _, place := range []string{subject, at.contextPrefix(), Subject{Context: globalContext}.contextPrefix()} {
+	for _, place := range scopes(subject) {
 		if value, ok = settings.Get(place); ok {
 			return value, true
 		}
@@ -53,44 +57,45 @@ func inScope[T any](settings *btree.Map[string, T], subject string) (value T, ok
 	return value, false
 }
 
-func withLevel(c *Config) Config {
-	if c == nil {
-		return Config{Level: defaultLevel}
+// Config returns a subject's own configuration with its effective level, and false if it has none. For
+// "" it returns the global configuration, which always exists.
+func (s *State) Config(subject string) (config Config, exists bool) {
+	own, _ := s.configs.Get(subject)
+	if own != nil {
+		config = *own
 	}
-	own := *c
-	if own.Level == "" {
-		own.Level = defaultLevel
-	}
-	return own
+	config.Level = s.ConfigInScope(subject).Level
+	return config, own != nil || subject == "" || ParseSubject(subject) == Subject{Context: globalContext}
 }
 
-// Config returns a subject's own configuration, and false if it has none. For "" it returns the
-// global configuration, which always exists.
-func (s *State) Config(subject string) (Config, bool) {
-	own, _ := s.configs.Get(subject)
-	return withLevel(own), own != nil || subject == "" || ParseSubject(subject) == Subject{Context: globalContext}
-}
-
-// ConfigInScope returns the effective configuration of a subject.
-func (s *State) ConfigInScope(subject string) Config {
-	own, _ := s.configs.Get(subject)
-	if own == nil || subject == "" {
-		found, _ := inScope(s.configs, subject)
-		return withLevel(found)
-	}
-	global, _ := s.configs.Get("")
-	merged, all := withLevel(own), withLevel(global)
-	for _, each := range []struct{ own, all **bool }{
-		{&merged.Normalize, &all.Normalize}, {&merged.ValidateFields, &all.ValidateFields},
-		{&merged.ValidateNewSchemas, &all.ValidateNewSchemas}, {&merged.ValidateRules, &all.ValidateRules},
-	} {
-		if *each.own == nil {
-			*each.own = *each.all
+// ConfigInScope returns the effective configuration of a subject. Each setting, apart from an alias,
+// comes from the most specific scope that has it.
+func (s *State) ConfigInScope(subject string) (merged Config) {
+	for _, scope := range scopes(subject) {
+		if c, _ := s.configs.Get(scope); c != nil {
+			merged.inherit(c)
+			if scope == subject {
+				merged.Alias = c.Alias
+			}
 		}
 	}
-	merged.CompatibilityGroup = cmp.Or(merged.CompatibilityGroup, all.CompatibilityGroup)
-	merged.CompatibilityPolicy = cmp.Or(merged.CompatibilityPolicy, all.CompatibilityPolicy)
+	merged.Level = cmp.Or(merged.Level, defaultLevel)
 	return merged
+}
+
+// inherit takes the settings that c lacks from a wider scope.
+func (c *Config) inherit(from *Config) {
+	c.Normalize = cmp.Or(c.Normalize, from.Normalize)
+	c.ValidateFields = cmp.Or(c.ValidateFields, from.ValidateFields)
+	c.ValidateNewSchemas = cmp.Or(c.ValidateNewSchemas, from.ValidateNewSchemas)
+	c.ValidateRules = cmp.Or(c.ValidateRules, from.ValidateRules)
+	c.Level = cmp.Or(c.Level, from.Level)
+	c.CompatibilityPolicy = cmp.Or(c.CompatibilityPolicy, from.CompatibilityPolicy)
+	c.CompatibilityGroup = cmp.Or(c.CompatibilityGroup, from.CompatibilityGroup)
+	c.DefaultMetadata = cmp.Or(c.DefaultMetadata, from.DefaultMetadata)
+	c.OverrideMetadata = cmp.Or(c.OverrideMetadata, from.OverrideMetadata)
+	c.DefaultRuleSet = cmp.Or(c.DefaultRuleSet, from.DefaultRuleSet)
+	c.OverrideRuleSet = cmp.Or(c.OverrideRuleSet, from.OverrideRuleSet)
 }
 
 // SetConfig updates a configuration from a request in JSON. Settings that the request omits keep
