@@ -14,6 +14,7 @@ require (
 	github.com/cockroachdb/datadriven v1.0.3 // transcripts of the state machines
 	github.com/compose-spec/compose-go/v2 v2.18.0 // reads Compose files
 	github.com/coreos/go-oidc/v3 v3.22.0 // OpenID Connect login for the console
+	github.com/dlclark/regexp2/v2 v2.21.0 // the ECMAScript patterns of JSON Schemas
 	github.com/dustin/go-humanize v1.1.0 // human-readable numbers and sizes
 	github.com/golang-jwt/jwt/v5 v5.5.0 // OAUTHBEARER tokens
 	github.com/hashicorp/go-hclog v1.6.3 // raft's logger interface, adapted to slog

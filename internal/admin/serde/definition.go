@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"odradek/internal/registry/schema/ordered"
 )
 
 // NewDefinition returns the definition of a schema's text. language is avro, protobuf or json in
@@ -37,7 +39,8 @@ func (d Definition) Indented() string {
 // GuessLanguage returns the schema language of a text: PROTOBUF, JSON or AVRO. It prefers Avro for
 // texts such as {"type":"string"}, which are valid in both Avro and JSON Schema.
 func GuessLanguage(text string) string {
-	if start := strings.TrimSpace(text); strings.IndexAny(start, `{["`) != 0 {
+	text = strings.TrimSpace(ordered.WithoutComments(text))
+	if strings.IndexAny(text, `{["`) != 0 {
 		return "PROTOBUF"
 	}
 	var members map[string]any

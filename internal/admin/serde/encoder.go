@@ -86,8 +86,8 @@ func (c *Codec) Encoder(ctx context.Context, part Part, selected Selection) (*En
 			message, e.identifier = named, appendIndexes(id, named)
 			return nil
 		}
-		e.encode = func(_ context.Context, to, text []byte, _ int) ([]byte, error) {
-			return p.protobuf.encode(to, message, text)
+		e.encode = func(ctx context.Context, to, text []byte, _ int) ([]byte, error) {
+			return encodeProtobuf(to, message, c.resolver(ctx, p.protobuf, selected.Subject), text)
 		}
 	case selected.Message != "":
 		return nil, fmt.Errorf("schema %d is of type %s; only Protobuf schemas can select a message", s.ID, p.language)

@@ -6,17 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
+	"slices"
+	"time"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/santhosh-tekuri/jsonschema/v6/kind"
 
 	"odradek/broker/base/pattern"
-	"odradek/internal/registry/schema"
 	registryjson "odradek/internal/registry/schema/jsonschema"
 )
 
-// validatorURL is the address of a schema without an $id. Nothing is ever fetched from it.
+// validatorURL is the address of the bundled schema. Nothing is ever fetched from it.
 const validatorURL = "registry:///"
 
 // validator checks JSON against a JSON Schema before it is produced.
@@ -33,6 +33,9 @@ type validator struct {
 	ctx       context.Context
 	remaining int64
 	stepCost  int64
+	// backtracked is the time spent in backtracking patterns, and slowPattern the one that exceeded it.
+	backtracked time.Duration
+	slowPattern string
 }
 
 func newValidator(s *source) (*validator, error) {
@@ -40,14 +43,17 @@ func newValidator(s *source) (*validator, error) {
 	if _, err := (registryjson.Language{}).Parse(s.Schema, s.references, false); err != nil {
 		return nil, err
 	}
-	document, err := loadDocument(s.Schema)
+	document, err := registryjson.Bundle(s.Schema, s.references)
+	if err == nil {
+		err = checkNumbers(document)
+	}
 	if err != nil {
 		return nil, err
 	}
 	subschemas := map[*jsonschema.Schema]bool{}
 	compiler := jsonschema.NewCompiler()
-	compiler.DefaultDraft(jsonschema.Draft7)
-	compiler.UseLoader(referenceLoader(s.references))
+	compiler.AssertFormat()
+	compiler.UseLoader(jsonschema.SchemeURLLoader{}) // which loads nothing
 	// All patterns share a budget. The library compiles each of them twice.
 	budget := pattern.Budget(4 * pattern.StepsMax)
 	v := &validator{}
@@ -70,68 +76,6 @@ func newValidator(s *source) (*validator, error) {
 		v.meter(each)
 	}
 	return v, nil
-}
-
-// loadDocument parses a schema document. It removes an unknown $schema, so that the document is
-// read as draft 7, as the registry does.
-func loadDocument(text string) (any, error) {
-	document, err := parseJSON([]byte(text))
-	if err != nil {
-		return nil, err
-	}
-	if members, ok := document.(map[string]any); ok {
-		if dialect, _ := members["$schema"].(string); !knownDialect.MatchString(dialect) {
-			delete(members, "$schema")
-		}
-	}
-	return document, checkNumbers(document)
-}
-
-var knownDialect = regexp.MustCompile(`^https?://json-schema\.org/(draft-0[467]/|draft/(2019-09|2020-12)/)?schema#?$`)
-
-// referenceLoader finds a schema's references by name. A name may be relative to the referrer's $id.
-type referenceLoader []schema.Reference
-
-// Load implements jsonschema.URLLoader.
-func (l referenceLoader) Load(address string) (any, error) {
-	best, longest := "", 0
-	for _, each := range l {
-		name, _, _ := strings.Cut(strings.TrimLeft(each.Name, "./"), "#")
-		if (address == name || strings.HasSuffix(address, "/"+name)) && len(name) > longest {
-			best, longest = each.Text, len(name)
-		}
-	}
-	if longest == 0 {
-		return nil, errors.New("the schema has no reference with this name")
-	}
-	return loadDocument(best)
-}
-
-// uncheckedPattern replaces a regular expression that uses ECMAScript features which Go lacks, such
-// as lookahead. It matches any text.
-type uncheckedPattern string
-
-func (p uncheckedPattern) String() string        { return string(p) }
-func (uncheckedPattern) MatchString(string) bool { return true }
-
-// meteredPattern charges each match. size is an estimate of the number of instructions.
-type meteredPattern struct {
-	*regexp.Regexp
-	size      int64
-	validator *validator
-}
-
-func (p meteredPattern) MatchString(text string) bool {
-	p.validator.charge(int64(len(text)) * (1 + p.size/8))
-	return p.Regexp.MatchString(text)
-}
-
-func (v *validator) compilePattern(text string, budget *pattern.Budget) jsonschema.Regexp {
-	compiled, size, err := pattern.Compile(text, budget.Spend)
-	if err != nil {
-		return uncheckedPattern(text)
-	}
-	return meteredPattern{compiled, int64(size), v}
 }
 
 // stopValidation is the value with which charge panics.
@@ -230,6 +174,7 @@ func (v *validator) encode(ctx context.Context, to, text []byte, limit int) ([]b
 	// the path to its value.
 	depth, _ := measure(text)
 	v.ctx, v.remaining, v.stepCost = ctx, int64(limit), int64(scalarBytes+16*depth)
+	v.backtracked, v.slowPattern = 0, ""
 	err = v.validate(value)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -237,13 +182,37 @@ func (v *validator) encode(ctx context.Context, to, text []byte, limit int) ([]b
 	if v.remaining < 0 {
 		return nil, overBudget(limit)
 	}
+	if v.slowPattern != "" {
+		return nil, fmt.Errorf("%w: matching the pattern %.200q needs too much time or memory", ErrTooExpensive, v.slowPattern)
+	}
 	if failure, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
-		for len(failure.Causes) > 0 {
-			failure = failure.Causes[0]
-		}
-		return nil, fmt.Errorf("%.500s", failure.Error())
+		return nil, fmt.Errorf("%.500s", likeliestCause(failure).Error())
 	}
 	out := bytes.NewBuffer(to)
 	err = json.Compact(out, text)
 	return out.Bytes(), err
+}
+
+// likeliestCause returns the error that gets furthest into the data. Of several alternatives, that is
+// the one which the writer has meant.
+func likeliestCause(failure *jsonschema.ValidationError) *jsonschema.ValidationError {
+	if len(failure.Causes) == 0 {
+		return failure
+	}
+	rank := func(e *jsonschema.ValidationError) int {
+		switch wrong, isType := e.ErrorKind.(*kind.Type); {
+		case !isType:
+			return 3*len(e.InstanceLocation) + 2
+		case !slices.Equal(wrong.Want, []string{"null"}):
+			return 3*len(e.InstanceLocation) + 1
+		}
+		return 3 * len(e.InstanceLocation)
+	}
+	best := likeliestCause(failure.Causes[0])
+	for _, each := range failure.Causes[1:] {
+		if cause := likeliestCause(each); rank(cause) > rank(best) {
+			best = cause
+		}
+	}
+	return best
 }

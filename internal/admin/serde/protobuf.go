@@ -125,7 +125,7 @@ func (p *protobufFile) messageNamed(name string) (protoreflect.MessageDescriptor
 	return nil, fmt.Errorf("message %s not found; the schema has %.500s", name, strings.Join(names, ", "))
 }
 
-func (p *protobufFile) decode(f frame, style Style, limit int) (text []byte, name string, err error) {
+func (p *protobufFile) decode(f frame, types *typeResolver, style Style, limit int) (text []byte, name string, err error) {
 	var descriptor protoreflect.MessageDescriptor
 	if f.inHeader {
 		descriptor, _, err = p.cutIndexes(f.indexes)
@@ -135,22 +135,24 @@ func (p *protobufFile) decode(f frame, style Style, limit int) (text []byte, nam
 	if err != nil {
 		return nil, "", err
 	}
-	cost := protobufCost{types: p.types, limit: int64(limit)}
+	cost := protobufCost{types: types, limit: int64(limit)}
 	message, err := cost.unmarshal(descriptor, f.payload, 0)
 	if err != nil {
 		return nil, "", err
 	}
-	if text, err = (protojson.MarshalOptions{Resolver: p.types, AllowPartial: true, EmitDefaultValues: true, UseProtoNames: style != Standard}).Marshal(message); err != nil {
-		return nil, "", err
+	options := protojson.MarshalOptions{Resolver: types, AllowPartial: true, EmitDefaultValues: true, UseProtoNames: style != Standard}
+	if text, err = options.Marshal(message); err != nil {
+		text, err = json.Marshal(withRawValues(options, message))
+		return text, string(descriptor.FullName()), err
 	}
 	var compact bytes.Buffer // protojson adds spaces at random
 	err = json.Compact(&compact, text)
 	return compact.Bytes(), string(descriptor.FullName()), err
 }
 
-func (p *protobufFile) encode(to []byte, descriptor protoreflect.MessageDescriptor, text []byte) ([]byte, error) {
+func encodeProtobuf(to []byte, descriptor protoreflect.MessageDescriptor, types *typeResolver, text []byte) ([]byte, error) {
 	message := dynamicpb.NewMessage(descriptor)
-	if err := (protojson.UnmarshalOptions{Resolver: p.types, RecursionLimit: protobufDepthMax}).Unmarshal(text, message); err != nil {
+	if err := (protojson.UnmarshalOptions{Resolver: types, RecursionLimit: protobufDepthMax}).Unmarshal(text, message); err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(to, message)

@@ -19,7 +19,7 @@ const protobufDepthMax = 100
 // message of several hundred bytes, and each occurrence of a field or enum value repeats its name,
 // which can have any length.
 type protobufCost struct {
-	types        *dynamicpb.Types
+	types        *typeResolver
 	limit, spent int64
 	hasAny       bool
 }
@@ -103,7 +103,7 @@ func (c *protobufCost) addAnys(message protoreflect.Message, depth int) (err err
 		}
 		inner, err := c.types.FindMessageByURL(message.Get(typeURL).String())
 		if err != nil {
-			return fmt.Errorf("%s has the type %.200q, which the schema neither declares nor imports", anyName, message.Get(typeURL).String())
+			return nil // The contents are shown as bytes, which addField has charged.
 		}
 		_, err = c.unmarshal(inner.Descriptor(), message.Get(contents).Bytes(), depth+1)
 		return err

@@ -97,7 +97,7 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 	case s.avro != nil:
 		decoded.JSON, err = decodeAvro(s.avro, f.payload, c.style, limit)
 	case s.protobuf != nil:
-		decoded.JSON, decoded.Message, err = s.protobuf.decode(f, c.style, limit)
+		decoded.JSON, decoded.Message, err = s.protobuf.decode(f, c.resolver(ctx, s.protobuf, subject), c.style, limit)
 	default:
 		decoded.JSON, err = f.payload, checkSyntax(f.payload)
 	}

@@ -20,7 +20,7 @@ var defaultBase = &url.URL{Scheme: "registry", Path: "/"}
 const defaultDraft = 7
 
 var drafts = map[string]int{
-	"json-schema.org/schema":               2020,
+	"json-schema.org/schema":               4, // as in Confluent's registry
 	"json-schema.org/draft/2020-12/schema": 2020,
 	"json-schema.org/draft/2019-09/schema": 2019,
 	"json-schema.org/draft-07/schema":      7,
