@@ -4,10 +4,7 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
@@ -15,8 +12,6 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal kills the program
-	err := simulator.Standalone().ExecuteContext(ctx)
+	err := simulator.Standalone().ExecuteContext(cmdutil.SignalContext())
 	os.Exit(cmdutil.ReportError(cmdutil.Escaped(os.Stderr), err, remote.Hint))
 }

@@ -10,10 +10,7 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -22,10 +19,7 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	context.AfterFunc(ctx, stop) // A second signal terminates the program immediately.
-	err := cli.Execute(ctx, root(), os.Args[1:])
+	err := cli.Execute(cmdutil.SignalContext(), root(), os.Args[1:])
 	os.Exit(exitCode(err))
 }
 

@@ -38,7 +38,7 @@ func TestExportGroupsAndNodeFollowPermissions(t *testing.T) {
 	status, file := admin.do("GET", path, "")
 	var values []string
 	for line := range strings.Lines(file) {
-		r, _, err := recordtext.FromJSON([]byte(line))
+		r, _, err := recordtext.FromJSON([]byte(line), nil)
 		if err != nil {
 			t.Fatalf("odradek produce can't read the exported line %q: %v", line, err)
 		}

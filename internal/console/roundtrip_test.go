@@ -39,10 +39,10 @@ func TestCopyAndExportPreserveRecords(t *testing.T) {
 		b.confirm(form)
 		_, file := b.do("GET", exportPath(t, search{Topic: "t", Partitions: []int32{want.Partition}, From: "offset", Offset: want.Offset}), "")
 		first, second, _ := strings.Cut(file, "\n")
-		if got, _, err := recordtext.FromJSON([]byte(first)); err != nil || recordtest.Describe(got) != recordtest.Describe(want) {
+		if got, _, err := recordtext.FromJSON([]byte(first), nil); err != nil || recordtest.Describe(got) != recordtest.Describe(want) {
 			rt.Fatalf("exported %s (%v), want %s", first, err, recordtest.Describe(want))
 		}
-		if got, _, err := recordtext.FromJSON([]byte(second)); err != nil || recordtest.Contents(got) != recordtest.Contents(want) {
+		if got, _, err := recordtext.FromJSON([]byte(second), nil); err != nil || recordtest.Contents(got) != recordtest.Contents(want) {
 			rt.Fatalf("the copy is %s (%v), want %s", second, err, recordtest.Contents(want))
 		}
 	})

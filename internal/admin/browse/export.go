@@ -46,9 +46,8 @@ func (t *Topic) Export(ctx context.Context, from *Position, v View, matches func
 			if recordsize.Of(r) > exportedMax {
 				return omit(r.Offset, fmt.Sprintf("the record is larger than %d MiB; use odradek consume", exportedMax>>20))
 			}
-			if line, err = recordtext.AppendDecodedJSON(line[:0], r, messages); err == nil {
-				_, err = out.Write(line)
-			}
+			line = recordtext.AppendJSON(line[:0], r, messages)
+			_, err = out.Write(line)
 			return err
 		}
 		return b.each(ctx, largeExportBatch, visit, func(offsets Range) error {

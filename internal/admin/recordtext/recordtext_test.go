@@ -97,15 +97,17 @@ func TestFormatterFollowsProperties(t *testing.T) {
 	}
 }
 
+func readDate(text string) (time.Time, error) { return time.Parse(time.DateOnly, text) }
+
 // TestJSONRoundTrip checks random records with arbitrary bytes.
 func TestJSONRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := recordtest.Records("t", 10).Draw(t, "record")
-		line, err := AppendJSON(nil, want)
-		if err != nil || bytes.Count(line, []byte("\n")) != 1 {
-			t.Fatalf("AppendJSON returned %q and error %v, want exactly one line", line, err)
+		line := AppendJSON(nil, want, Messages{})
+		if bytes.Count(line, []byte("\n")) != 1 {
+			t.Fatalf("AppendJSON returned %q, want exactly one line", line)
 		}
-		got, _, err := FromJSON(line)
+		got, _, err := FromJSON(line, readDate)
 		if err != nil {
 			t.Fatalf("FromJSON(%s): %v", line, err)
 		}
@@ -145,11 +147,11 @@ func TestFromJSONRejectsInvalidRecords(t *testing.T) {
 		`{"value": `:              "a complete JSON object",
 		``:                        "a complete JSON object",
 	} {
-		if _, _, err := FromJSON([]byte(line)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := FromJSON([]byte(line), readDate); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got error %v, want one with %q", line, err, want)
 		}
 	}
-	if r, _, err := FromJSON([]byte(`{"value": null}`)); err != nil || r.Value != nil || r.Partition != AnyPartition || !r.Timestamp.IsZero() {
+	if r, _, err := FromJSON([]byte(`{"value": null}`), readDate); err != nil || r.Value != nil || r.Partition != AnyPartition || !r.Timestamp.IsZero() {
 		t.Errorf("got %+v and error %v, want a tombstone without a partition or timestamp", r, err)
 	}
 }
@@ -157,9 +159,9 @@ func TestFromJSONRejectsInvalidRecords(t *testing.T) {
 func FuzzFromJSON(f *testing.F) {
 	f.Add([]byte(`{"topic":"t","partition":0,"headers":[{"key":"h","value":null}],"key":{"base64":"/w=="},"value":"v"}`))
 	f.Fuzz(func(t *testing.T, line []byte) {
-		if r, _, err := FromJSON(line); err == nil {
-			if _, err := AppendJSON(nil, r); err != nil {
-				t.Errorf("%q was parsed, but cannot be encoded: %v", line, err)
+		if r, _, err := FromJSON(line, readDate); err == nil {
+			if _, _, err := FromJSON(AppendJSON(nil, r, Messages{}), readDate); err != nil {
+				t.Errorf("%q was parsed, but its export is not: %v", line, err)
 			}
 		}
 	})

@@ -16,10 +16,19 @@ const TimeForms = "a time such as 2026-01-02T15:04:05Z, 2026-01-02 (UTC), -1d or
 // ParseTime parses an ISO 8601 time, a Unix time, "now", or a negative duration, which is relative
 // to now. A time without a zone is in UTC, as in Kafka's tools.
 func ParseTime(flag, text string) (time.Time, error) {
+	t, err := ReadTime(text)
+	if err != nil {
+		err = fmt.Errorf("--%s %w", flag, err)
+	}
+	return t, err
+}
+
+// ReadTime is [ParseTime] for a value that is not a flag's. Its error starts with "must be".
+func ReadTime(text string) (time.Time, error) {
 	if t, ok := parseTime(strings.TrimSpace(text), time.Now()); ok {
 		return t, nil
 	}
-	return time.Time{}, fmt.Errorf("--%s must be %s, got %q", flag, TimeForms, text)
+	return time.Time{}, fmt.Errorf("must be %s, got %q", TimeForms, text)
 }
 
 func parseTime(text string, now time.Time) (time.Time, bool) {

@@ -74,7 +74,7 @@ func consumeCommand() *cobra.Command {
 	flags.StringVar(&o.include, "include", "", "regular expression that matches entire topic names, instead of --topic")
 	flags.Int32Var(&o.partition, "partition", -1, "read only this partition; -1: all partitions")
 	flags.StringVar(&o.group, "group", "", "join this consumer group, start at its committed offsets, and commit what was printed")
-	flags.StringVar(&o.isolation, "isolation-level", "read_uncommitted", "read_committed leaves out records of transactions that are open or were aborted; read_uncommitted shows them")
+	flags.StringVar(&o.isolation, "isolation-level", "read_uncommitted", "read_committed leaves out records of transactions that are open or were aborted; read_uncommitted shows them; --output json defaults to read_committed")
 	flags.IntVar(&o.maxMessages, "max-messages", 0, "stop after this many records; 0: no limit")
 	flags.IntVar(&o.timeoutMs, "timeout-ms", 0, "stop when no record arrives for this many milliseconds, unless existing records are still unread; 0: never")
 	flags.BoolVar(&o.printKey, "print-key", false, "print the key before the value")
@@ -140,7 +140,10 @@ func (o *consumeOptions) prepare(command *cobra.Command) error {
 		if len(properties) > 0 {
 			return errors.New("--output json cannot be combined with --print-key, --key-separator, deserializers or --formatter-property")
 		}
-		o.append = recordtext.AppendJSON
+		o.append = func(text []byte, r *kgo.Record) ([]byte, error) {
+			return recordtext.AppendJSON(text, r, recordtext.Messages{}), nil
+		}
+		o.schemas.exact = true
 		return nil
 	}
 	formatter, err := recordtext.NewFormatter(properties)
@@ -177,7 +180,7 @@ func (o *consumeOptions) decodeFirst(ctx context.Context, codec *serde.Codec) {
 			return text, err
 		}
 		if o.output == "json" {
-			return recordtext.AppendDecodedJSON(text, decoded, messages)
+			return recordtext.AppendJSON(text, decoded, messages), nil
 		}
 		return appendRecord(text, decoded)
 	}
@@ -193,6 +196,9 @@ func (o *consumeOptions) configure(command *cobra.Command, r *remote.Cluster) (e
 	}
 	r.WarnUnused(command, used...)
 	level := r.Setting(command, "isolation-level", "isolation.level")
+	if o.output == "json" && !command.Flags().Changed("isolation-level") && r.Settings["isolation.level"] == "" {
+		level = "read_committed" // An import of this output would commit the aborted records.
+	}
 	if o.readCommitted = level == "read_committed"; !o.readCommitted && level != "read_uncommitted" {
 		return fmt.Errorf("--isolation-level must be read_committed or read_uncommitted, got %q", level)
 	}

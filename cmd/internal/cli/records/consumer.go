@@ -258,17 +258,17 @@ func (c *consumer) pollOnce(ctx context.Context, wait time.Duration, failures *f
 		}
 		offsets += c.remaining(id).From - before
 	})
-	if err := cmp.Or(c.out.Flush(), err); err != nil {
+	if err := c.out.Flush(); err != nil {
 		return false, err
 	}
-	// In a group, the records may be committed now that they are printed.
+	// In a group, the records may be committed now that they are printed, even if a later one has failed.
 	c.client.MarkCommitRecords(passed...)
 	c.status.advance(offsets)
-	return len(passed) > 0, nil
+	return len(passed) > 0, err
 }
 
 // printPartition prints the selected ones of a partition's fetched records. It returns the last
-// record or marker that it has passed, if any.
+// record or marker that it has passed, if any, also with an error.
 func (c *consumer) printPartition(id remote.Partition, p kgo.FetchPartition) (last *kgo.Record, err error) {
 	if err := c.checkRetained(id, min(p.LogStartOffset, p.Records[0].Offset)); err != nil {
 		return nil, err
@@ -278,7 +278,8 @@ func (c *consumer) printPartition(id remote.Partition, p kgo.FetchPartition) (la
 		if c.isFull() || c.span.bounded && r.Offset >= end {
 			break
 		}
-		if last = r; r.Attrs.IsControl() {
+		if r.Attrs.IsControl() {
+			last = r
 			continue
 		}
 		if start.kind == atOffset && !c.started[id] {
@@ -291,8 +292,9 @@ func (c *consumer) printPartition(id remote.Partition, p kgo.FetchPartition) (la
 			err = c.print(r)
 		}
 		if err != nil {
-			return nil, err
+			return last, err
 		}
+		last = r
 	}
 	if c.next[id] = p.Records[len(p.Records)-1].Offset + 1; c.span.bounded && c.next[id] >= end {
 		c.client.PauseFetchPartitions(map[string][]int32{id.Topic: {id.Index}})

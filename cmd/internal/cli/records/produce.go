@@ -45,9 +45,6 @@ var tuningFlags = map[string]string{
 	"max-memory-bytes": "buffer.memory", "socket-buffer-size": "send.buffer.bytes",
 }
 
-// lineBytesMax bounds a line of input. The client can't send a larger record.
-const lineBytesMax = recordsize.Max
-
 func produceCommand() *cobra.Command {
 	var o produceOptions
 	command := &cobra.Command{
@@ -62,12 +59,13 @@ func produceCommand() *cobra.Command {
 			"A record may be as large as the topic's max.message.bytes allows, unless max.request.size is set and smaller.\n\n" +
 			"--schema-id and --schema-key-id serialize JSON as Avro, Protobuf or JSON Schema data with a schema of the registry. The reader properties of kafka-avro-console-producer\n" +
 			"work too: schema.registry.url, value.schema, value.schema.file, value.schema.id, value.refs, and the same for key. See docs/schemas.md for credentials.\n\n" +
-			"--input json reads the output of odradek consume --output json. Partition, timestamp, headers, key and value are preserved, and all are optional:\n\n" +
+			"--input json reads the output of odradek consume --output json. Partition, timestamp, headers, key and value are preserved, and all are optional.\n" +
+			"A timestamp is read like --timestamp. If the input is a file, its partitions are checked before anything is written:\n\n" +
 			`  {"key": "a", "value": {"base64": "AP8="}, "headers": [{"key": "h", "value": "1"}], "timestamp": 1767225600000}`,
 		Example: "  odradek produce T --bootstrap-server 127.0.0.1:9092 <access.log\n" +
 			"  echo 'k:v' | odradek produce T --key-separator : --header source=cron\n" +
 			`  echo '{"id": 7}' | odradek produce T --schema-id topic --schema-registry-url http://127.0.0.1:8081` + "\n" +
-			"  odradek consume T --until end --isolation-level read_committed --output json | odradek produce COPY --input json",
+			"  odradek consume T --until end --output json | odradek produce COPY --input json",
 		Args: cmdutil.NoArgs,
 	}
 	seeds := remote.BootstrapFlags(command)
@@ -148,7 +146,9 @@ func (o *produceOptions) prepare(command *cobra.Command) (err error) {
 		if len(properties) > 0 || o.separator != "" {
 			return errors.New("--input json cannot be combined with --reader-property, --reader-config or --key-separator")
 		}
-		o.parse = recordtext.FromJSON
+		o.parse = func(line []byte) (*kgo.Record, recordtext.Messages, error) {
+			return recordtext.FromJSON(line, cmdutil.ReadTime)
+		}
 	case "text":
 		if o.separator != "" {
 			properties["parse.key"], properties["key.separator"] = "true", o.separator

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -20,12 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/pause"
-	"odradek/broker/base/textfile"
 	"odradek/broker/protocol/recordsize"
 	"odradek/broker/protocol/rejection"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
-	"odradek/internal/admin/recordtext"
 	"odradek/internal/admin/serde"
 )
 
@@ -60,6 +57,8 @@ const (
 	// batchSlack allows for the overhead that franz-go adds to a batch's size when it applies its
 	// limit.
 	batchSlack = 8
+	// bufferBytes limits the records that wait for an acknowledgement. It is Kafka's buffer.memory.
+	bufferBytes = 32 << 20
 	// requestDefault is the default of a broker's socket.request.max.bytes.
 	requestDefault = 100 << 20
 )
@@ -71,7 +70,8 @@ func (p *lineProducer) openBatchingClient(ctx context.Context) (err error) {
 	defer cancel()
 	p.limit = recordsize.LimitOf(ctx, p.singleClient, p.topic)
 	p.batchMax = min(cmp.Or(p.requestMax, batchDefault), cmp.Or(p.limit.Bytes, recordsize.Max))
-	p.client, err = kgo.NewClient(append(slices.Clone(p.singleClient.Opts()), kgo.ProducerBatchMaxBytes(int32(max(p.batchMax, batchMin))))...)
+	p.client, err = kgo.NewClient(append(slices.Clone(p.singleClient.Opts()),
+		kgo.ProducerBatchMaxBytes(int32(max(p.batchMax, batchMin))), kgo.MaxBufferedBytes(max(bufferBytes, p.batchMax)))...)
 	return err
 }
 
@@ -79,6 +79,9 @@ func (p *lineProducer) openBatchingClient(ctx context.Context) (err error) {
 // fails, or when no acknowledgement arrives within --wait. After an interrupt, it stops reading and
 // waits up to interruptGracePeriod for the records in flight.
 func (p *lineProducer) run(command *cobra.Command) error {
+	if err := p.checkPartitions(command.InOrStdin()); err != nil {
+		return err
+	}
 	input := make(chan error, 1)
 	// The goroutine may block on input forever. It ends with the process.
 	go func() { input <- p.readLines(command.Context(), command.InOrStdin()) }()
@@ -137,19 +140,17 @@ func (p *lineProducer) fail(line int, err error) {
 
 // readLines sends every line until one fails or ctx ends.
 func (p *lineProducer) readLines(ctx context.Context, input io.Reader) error {
-	// A terminal sends no byte order mark, and waiting for one would delay a short first line.
-	if file, ok := input.(*os.File); !ok || !cmdutil.IsTerminal(file) {
-		input = textfile.NewDataReader(input)
-	}
-	lines := bufio.NewScanner(input)
-	lines.Buffer(make([]byte, 1<<20), lineBytesMax)
+	bytesMax, errTooLong := p.lineBytesMax()
+	lines := newLineScanner(input, bytesMax)
+	// An empty line is no JSON value, but --tombstone gives it a meaning.
+	skipsEmpty := p.input == "json" || p.encoders[serde.Value] != nil && !p.tombstones
 	number := 0
 	for lines.Scan() {
 		number++
 		if ctx.Err() != nil || p.hasFailed() {
 			return nil
 		}
-		if p.input == "json" && len(bytes.TrimSpace(lines.Bytes())) == 0 {
+		if skipsEmpty && len(bytes.TrimSpace(lines.Bytes())) == 0 {
 			continue
 		}
 		record, err := p.record(ctx, bytes.Clone(lines.Bytes()))
@@ -162,7 +163,7 @@ func (p *lineProducer) readLines(ctx context.Context, input io.Reader) error {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		p.fail(number+1, fmt.Errorf("the line exceeds this command's limit of %d bytes", lineBytesMax))
+		p.fail(number+1, errTooLong)
 		return nil
 	}
 	return lines.Err()
@@ -177,8 +178,8 @@ func (p *lineProducer) record(ctx context.Context, line []byte) (*kgo.Record, er
 	if p.repartition {
 		record.Partition = p.partition
 	}
-	if int(record.Partition) >= p.partitions || record.Partition < recordtext.AnyPartition {
-		return nil, fmt.Errorf("partition %d: topic %s has partitions 0 to %d; with --partition -1, one is chosen by key", record.Partition, p.topic, p.partitions-1)
+	if err := p.checkPartition(record.Partition); err != nil {
+		return nil, err
 	}
 	if p.fixedKey != nil {
 		record.Key = p.fixedKey

@@ -19,6 +19,8 @@ type registryOptions struct {
 	// confluentSyntax is set if the command line uses options of Confluent's console tools. It
 	// makes standard JSON the default for --json-style.
 	confluentSyntax bool
+	// exact is set if the output may be imported, so that the default style must lose nothing.
+	exact bool
 }
 
 func (o *registryOptions) addFlags(command *cobra.Command) {
@@ -44,6 +46,8 @@ func (o *registryOptions) codec(command *cobra.Command, r *remote.Cluster) (*ser
 	switch {
 	case o.style == "standard", o.style == "" && o.confluentSyntax:
 		style = serde.Standard
+	case o.style == "" && o.exact:
+		style = serde.Editable
 	case o.style != "readable" && o.style != "":
 		return nil, fmt.Errorf("--json-style must be readable or standard, got %q", o.style)
 	}
