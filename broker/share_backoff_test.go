@@ -19,12 +19,14 @@ func TestShareGroupOutlastsAnOutageOfItsWorkers(t *testing.T) {
 		setting  string
 		outage   time.Duration
 		bad      int64 // an offset that always fails
+		spared   int64 // an offset that does not need the database
 		within   time.Duration
 		accepted int
 	}{
-		"outage of a minute": {"share.redelivery.backoff.ms", time.Minute, -1, 80 * time.Second, records},
-		"no backoff":         {"share.redelivery.backoff.ms=0", time.Minute, -1, 30 * time.Second, 0},
-		"one bad record":     {"share.redelivery.backoff.ms", 0, 7, 5 * time.Second, records - 1},
+		"outage of a minute":    {"share.redelivery.backoff.ms", time.Minute, -1, -1, 80 * time.Second, records},
+		"outage with a success": {"share.redelivery.backoff.ms", time.Minute, -1, records - 1, 80 * time.Second, records},
+		"no backoff":            {"share.redelivery.backoff.ms=0", time.Minute, -1, -1, 30 * time.Second, 0},
+		"one bad record":        {"share.redelivery.backoff.ms", 0, 7, -1, 5 * time.Second, records - 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -37,7 +39,7 @@ func TestShareGroupOutlastsAnOutageOfItsWorkers(t *testing.T) {
 				synctest.Wait()
 				d, started := newDeliveries(), time.Now()
 				member, _ := c.shareMember("s", "t", d, func(r *kgo.Record, _ int) kgo.AckStatus {
-					if time.Since(started) < test.outage || r.Offset == test.bad {
+					if time.Since(started) < test.outage && r.Offset != test.spared || r.Offset == test.bad {
 						return kgo.AckRelease
 					}
 					return kgo.AckAccept

@@ -90,7 +90,7 @@ type ShareGroup struct {
 type ShareLimits struct {
 	LockDuration  time.Duration
 	DeliveriesMax int16
-	Backoff       time.Duration // between the second and third delivery, while records only fail
+	Backoff       time.Duration // between the second and third delivery
 	InFlightMax   int           // acquired records in a partition
 	DeadLetters   bool          // the group has a dead-letter queue
 }
@@ -115,7 +115,7 @@ var shareGroupKeys = table(func(s *ShareGroup) []Key {
 			Doc: "Maximum number of delivery attempts for a record."},
 		{Name: "share.redelivery.backoff.ms", Field: &s.ShareLimits.Backoff, Type: Int, Default: "10000", Rule: atLeast(0), Importance: Medium, Dynamic: true, WhenSet: true,
 			Fallbacks: from("group.share.redelivery.backoff.ms"),
-			Doc:       "Time between a record's second and third delivery while the records of its partition only fail. It doubles for each of the next two. 0 redelivers immediately, as Kafka does. Not one of Kafka's keys."},
+			Doc:       "Time between a record's second and third delivery. It doubles for each of the next two. 0 redelivers immediately, as Kafka does. Not one of Kafka's keys."},
 		{Name: "share.partition.max.record.locks", Field: &s.ShareLimits.InFlightMax, Type: Int, Default: "2000", Importance: Medium, Dynamic: true,
 			Fallbacks: from("group.share.partition.max.record.locks"), Bounds: [2]string{"group.share.min.partition.max.record.locks", "group.share.max.partition.max.record.locks"},
 			Doc: "Largest number of acquired records in a partition."},

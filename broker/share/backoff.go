@@ -5,16 +5,12 @@ import (
 	"time"
 )
 
-// This file delays redeliveries while a partition's records only fail, as they do while a worker's
-// database is down. Without a delay, every record would use up its deliveries within a second.
+// This file delays the redeliveries of records that keep failing, as they do while a worker's database
+// is down. Without a delay, every record would use up its deliveries within a second.
 //
-// A record that is released for the second time is delayed. The delay ends early if the workers
-// demonstrably work, which they do if they accept a record that was delivered with the delayed one,
-// or later. The time of the acceptance would prove nothing: at the start of an outage, workers still
-// acknowledge what they processed before it.
-//
-// New records are never delayed. A bad record among good ones is therefore retried as fast as good
-// ones are accepted, and waits only when none is left.
+// A record that is released for the second time is delayed. The success of other records does not end
+// the delay, because those may not need the database. New records pass the delayed ones, until these
+// alone fill the window. That also limits how many records a long outage can cost.
 
 const (
 	// firstDelayed is the first delivery after which records are delayed. A single release, as by a
@@ -45,7 +41,7 @@ func (w *Window) deadline(s span) time.Time {
 func (w *Window) Resume(now time.Time) (resumed bool) {
 	before := w.snapshot()
 	for i := range w.spans {
-		if s := &w.spans[i]; s.state == delayed && (!w.workedAt.Before(s.deliveredAt) || !now.Before(w.deadline(*s))) {
+		if s := &w.spans[i]; s.state == delayed && !now.Before(w.deadline(*s)) {
 			s.setState(available)
 			resumed = true
 		}

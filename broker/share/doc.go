@@ -8,8 +8,8 @@
 // (window.go).
 //
 // Records that have used half of their deliveries are redelivered in ever smaller sets, and finally
-// one per partition and fetch, so that a record that always fails is archived alone. While a
-// partition's records only fail, their redeliveries are delayed (backoff.go). A new leader loads the
+// one per partition and fetch, so that a record that always fails is archived alone. The
+// redeliveries of a record that keeps failing are delayed (backoff.go). A new leader loads the
 // stored state, which has no delays, and fences its predecessor with its leader epoch.
 //
 // # Invariants

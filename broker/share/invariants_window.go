@@ -137,14 +137,13 @@ func (w *Window) released(s span) span {
 	return span{state: available, deliveries: s.deliveries}
 }
 
-// checkResumed checks that a record stays delayed exactly as long as its backoff lasts, and no
-// delivery since its own has been accepted.
+// checkResumed checks that a record stays delayed exactly as long as its backoff lasts.
 func (w *Window) checkResumed(before *Window, now time.Time) {
 	if before == nil {
 		return
 	}
 	w.checkChange("Resume", before, nil, nil, func(_ int64, s span) span {
-		if s.state != delayed || now.Sub(s.deliveredAt) < w.backoff(s.deliveries) && s.deliveredAt.After(w.workedAt) {
+		if s.state != delayed || now.Sub(s.deliveredAt) < w.backoff(s.deliveries) {
 			return s
 		}
 		return span{state: available, deliveries: s.deliveries}
@@ -277,7 +276,7 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 		return
 	}
 	var ranges []Range
-	valid, workedAt := true, before.workedAt
+	valid := true
 	for _, ack := range acks {
 		n := ack.Last - ack.First + 1
 		valid = valid && n > 0 && ack.Last < before.end && (len(ack.Types) == 1 || int64(len(ack.Types)) == n)
@@ -302,9 +301,6 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 			case AckReject:
 				s = span{state: w.failedState(), deliveries: s.deliveries, rejected: w.limits.DeadLetters}
 			case AckAccept:
-				if s.deliveredAt.After(workedAt) {
-					workedAt = s.deliveredAt
-				}
 				s = span{state: acknowledged, deliveries: s.deliveries}
 			default:
 				s = span{state: archived, deliveries: s.deliveries}
@@ -319,10 +315,7 @@ func (w *Window) checkAcknowledged(before *Window, member string, acks []Ack, no
 		w.violate("share/acknowledgement-valid", "member %s acknowledged %v in %v, and got error %v", member, acks, before, err)
 	}
 	if !valid {
-		apply, workedAt = func(_ int64, s span) span { return s }, before.workedAt
-	}
-	if !w.workedAt.Equal(workedAt) {
-		w.violate("share/backoff-evidence", "after %v in %v, the latest accepted delivery is that of %v, not %v", acks, before, workedAt, w.workedAt)
+		apply = func(_ int64, s span) span { return s }
 	}
 	w.checkChange("Acknowledge", before, changes, ranges, apply)
 }

@@ -92,8 +92,6 @@ type Window struct {
 	limits     config.ShareLimits
 	// suspects is the range of repeatedly released records that isolate is subdividing.
 	suspects Range
-	// workedAt is the latest time at which a record was delivered that was then accepted.
-	workedAt time.Time
 	// givenUp holds the records that have reached the delivery limit, until the caller takes them.
 	givenUp []Range
 
@@ -340,9 +338,6 @@ func (w *Window) acknowledge(member string, ack Ack, now time.Time) (changes []s
 		case AckRenew:
 			s.lockExpiry = now.Add(w.limits.LockDuration)
 		case AckAccept:
-			if s.deliveredAt.After(w.workedAt) {
-				w.workedAt = s.deliveredAt
-			}
 			changes = append(changes, s.setState(acknowledged))
 		case AckGap:
 			changes = append(changes, s.setState(archived))
