@@ -25,6 +25,7 @@ func (p *Plan) AddReplicationDefaults() {
 	_, setsFactor := p.settings.Static[string(metadata.ThreeReplicas)]
 	if !setsMinISR && (!setsFactor || p.settings.ReplicationFactor >= metadata.SafeReplicationFactor) {
 		p.add(metadata.TwoInSync.Record(false))
+		p.add(metadata.OneOfTwo.Record(false))
 	}
 }
 
@@ -55,11 +56,19 @@ func (p *Plan) RaiseMinISR() {
 	}
 }
 
-// keepChosenMinISR cancels RaiseMinISR if accepted changes set the cluster's min.insync.replicas, even
-// to its current value.
+// needsOwnMinISR reports whether a new topic gets min.insync.replicas=1. With the cluster's default, it
+// would reject writes whenever one of its two brokers is down.
+func needsOwnMinISR(image *metadata.Image, replicas int, configs map[string]string) bool {
+	return replicas == metadata.SafeMinISR && configs[minISRKey]+configs[config.ReplicationGoal] == "" && image.HasDefault(metadata.OneOfTwo)
+}
+
+// keepChosenMinISR removes the defaults for min.insync.replicas if accepted changes set the cluster's
+// value, even to its current one.
 func (p *Plan) keepChosenMinISR(resource metadata.ConfigResource, changes []kmsg.IncrementalAlterConfigsRequestResourceConfig) {
 	setsMinISR := func(c kmsg.IncrementalAlterConfigsRequestResourceConfig) bool { return c.Name == minISRKey }
-	if resource == allBrokers && p.Image().HasDefault(metadata.TwoInSync) && slices.ContainsFunc(changes, setsMinISR) {
-		p.add(metadata.TwoInSync.Record(true))
+	for _, d := range []metadata.ReplicationDefault{metadata.TwoInSync, metadata.OneOfTwo} {
+		if resource == allBrokers && p.Image().HasDefault(d) && slices.ContainsFunc(changes, setsMinISR) {
+			p.add(d.Record(true))
+		}
 	}
 }

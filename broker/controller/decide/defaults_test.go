@@ -36,15 +36,17 @@ func TestNewClusterReplicatesUnlessConfiguredOtherwise(t *testing.T) {
 		static                map[string]string
 		want                  [2]int
 	}{
-		"one broker":          {[]int32{1}, 1, -1, nil, [2]int{1, 1}},
-		"two brokers":         {[]int32{1, 2}, 1, -1, nil, [2]int{2, 1}},
-		"three brokers":       {[]int32{1, 2, 3}, 1, -1, nil, [2]int{3, 2}},
-		"five brokers":        {[]int32{1, 2, 3, 4, 5}, 1, -1, nil, [2]int{3, 2}},
-		"request for one":     {[]int32{1, 2, 3}, 1, 1, nil, [2]int{1, 2}},
-		"file with one":       {[]int32{1, 2, 3}, 1, -1, map[string]string{factorKey: "1"}, [2]int{1, 1}},
-		"file with two":       {[]int32{1, 2, 3}, 2, -1, map[string]string{factorKey: "2"}, [2]int{2, 1}},
-		"file with three":     {[]int32{1, 2, 3}, 3, -1, map[string]string{factorKey: "3"}, [2]int{3, 2}},
-		"file with a minimum": {[]int32{1, 2, 3}, 1, -1, map[string]string{minInsync: "1"}, [2]int{3, 1}},
+		"one broker":             {[]int32{1}, 1, -1, nil, [2]int{1, 1}},
+		"two brokers":            {[]int32{1, 2}, 1, -1, nil, [2]int{2, 1}},
+		"three brokers":          {[]int32{1, 2, 3}, 1, -1, nil, [2]int{3, 2}},
+		"five brokers":           {[]int32{1, 2, 3, 4, 5}, 1, -1, nil, [2]int{3, 2}},
+		"request for one":        {[]int32{1, 2, 3}, 1, 1, nil, [2]int{1, 2}},
+		"request for two":        {[]int32{1, 2, 3}, 1, 2, nil, [2]int{2, 1}},
+		"two of two in the file": {[]int32{1, 2, 3}, 1, 2, map[string]string{minInsync: "2"}, [2]int{2, 2}},
+		"file with one":          {[]int32{1, 2, 3}, 1, -1, map[string]string{factorKey: "1"}, [2]int{1, 1}},
+		"file with two":          {[]int32{1, 2, 3}, 2, -1, map[string]string{factorKey: "2"}, [2]int{2, 1}},
+		"file with three":        {[]int32{1, 2, 3}, 3, -1, map[string]string{factorKey: "3"}, [2]int{3, 2}},
+		"file with a minimum":    {[]int32{1, 2, 3}, 1, -1, map[string]string{minInsync: "1"}, [2]int{3, 1}},
 	} {
 		w := bootstrapped(t, c.configured, c.static)
 		w.up(t, c.brokers...)

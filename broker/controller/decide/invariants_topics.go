@@ -128,10 +128,13 @@ func (e effect) topicAsRequested(want *kmsg.CreateTopicsRequestTopic, code int16
 	}
 	_, grows := configs[config.ReplicationGoal]
 	maps.Copy(stored, e.after.TopicConfig(want.Topic))
+	partitions := e.after.Topic(want.Topic).Partitions
+	if configs[minISRKey]+stored[config.ReplicationGoal] == "" && len(partitions[0].Replicas) == 2 && e.before.HasDefault(metadata.OneOfTwo) && !restored.IsTopic(want) {
+		configs[minISRKey] = "1"
+	}
 	delete(configs, restored.GuardKey)
 	delete(configs, config.ReplicationGoal)
 	delete(stored, config.ReplicationGoal)
-	partitions := e.after.Topic(want.Topic).Partitions
 	switch {
 	case len(partitions) != count || !maps.Equal(configs, stored):
 		return fmt.Sprintf("topic %s has %d partitions and the configs %v, want %d and %v", want.Topic, len(partitions), stored, count, configs)
