@@ -123,7 +123,12 @@ func (b *Broker) checkPassword(m config.Mechanism, c Credentials) error {
 	if !known {
 		return ErrUnauthenticated
 	}
-	return b.passwords.verify(metadata.ScramUser{Name: c.User, Mechanism: number}, account.Credential, c.Password, c.Host)
+	user := metadata.ScramUser{Name: c.User, Mechanism: number}
+	err := b.passwords.verify(user, account.Credential, c.Password, c.Host)
+	if errors.Is(err, ErrUnauthenticated) && account.Former != nil {
+		return b.passwords.verify(user, account.Former.Credential, c.Password, c.Host)
+	}
+	return err
 }
 
 // Authorize reports whether the cluster's ACLs allow an action. request is used for the audit log.

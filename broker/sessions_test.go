@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,7 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/config"
+	"odradek/broker/metadata"
 	"odradek/broker/protocol/clientload"
 	"odradek/broker/sasl"
 )
@@ -108,6 +110,30 @@ func TestOldPasswordsSessionsEndAfterTheGrace(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		s.wantServed("after the grace", false, ann, pat)
 		s.wantServed("current passwords", true, bob, moved)
+	})
+}
+
+func TestRotatedPasswordLogsInOnlyDuringTheGrace(t *testing.T) {
+	withSessions(t, func(t *testing.T, s sessionTest) {
+		for _, user := range []string{"ann", "bob"} {
+			old := s.brokers[1].controller.Image().Credential(metadata.ScramUser{Name: user, Mechanism: int8(kadm.ScramSha256)})
+			salted, err := sasl.SHA256.Salted("new", old.Salt, old.Iterations)
+			testutil.Must(t, err)
+			altered, err := s.admin.AlterUserSCRAMs(s.ctx, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: old.Iterations, Salt: old.Salt, SaltedPassword: salted}})
+			testutil.Must(t, errors.Join(err, altered.Error()))
+		}
+		setPassword(s.ctx, t, s.admin, "bob", kadm.ScramSha256, "chosen")
+		time.Sleep(sasl.PasswordGrace - time.Minute)
+		logIn := func(user string) *kgo.Broker {
+			return s.client(kgo.SeedBrokers("node1:9094"), kgo.SASL(oldScram(user))).SeedBrokers()[0]
+		}
+		s.wantServed("after another change", false, logIn("bob"))
+		late, moved := s.connect(oldScram("ann")), s.connect(scram.Auth{User: "ann", Pass: "new"}.AsSha256Mechanism())
+		_, err := s.brokers[1].Identify(Credentials{User: "ann", Password: "old"})
+		testutil.Must(t, err)
+		time.Sleep(2 * time.Minute)
+		s.wantServed("after the grace", false, late, logIn("ann"))
+		s.wantServed("the new password", true, moved)
 	})
 }
 

@@ -20,7 +20,8 @@ var scramNumbers = map[string]int8{sasl.ScramSHA256: metadata.ScramSHA256, sasl.
 
 // users looks up SCRAM credentials.
 type users struct {
-	image atomic.Pointer[metadata.Image] // the latest image
+	image  atomic.Pointer[metadata.Image] // the latest image
+	former atomic.Pointer[formerAccounts]
 	// initial holds the users with which a new cluster is bootstrapped.
 	initial map[metadata.ScramUser]metadata.ScramCredential
 	secret  string // signs delegation tokens; "" if they are disabled
@@ -29,6 +30,7 @@ type users struct {
 func newUsers(initial []config.User, secret string) (*users, error) {
 	u := &users{secret: secret, initial: map[metadata.ScramUser]metadata.ScramCredential{}}
 	u.image.Store(metadata.NewImage())
+	u.former.Store(&formerAccounts{})
 	for _, each := range initial {
 		mechanism := scramNumbers[each.Mechanism]
 		credential, err := hashPassword(mechanism, each.Password, each.Iterations)
@@ -39,8 +41,6 @@ func newUsers(initial []config.User, secret string) (*users, error) {
 	}
 	return u, nil
 }
-
-func (u *users) apply(img *metadata.Image, _ *metadata.Delta) { u.image.Store(img) }
 
 // warnIfInitialUsersIgnored explains why logins fail in a cluster that was secured after its first
 // start. img must be up to date.
@@ -60,11 +60,16 @@ func (u *users) accounts(mechanism int8) sasl.Accounts {
 		if isToken {
 			return u.token(mechanism, name)
 		}
-		c := u.image.Load().Credential(metadata.ScramUser{Name: name, Mechanism: mechanism})
+		user := metadata.ScramUser{Name: name, Mechanism: mechanism}
+		c := u.image.Load().Credential(user)
 		if c == nil {
 			return sasl.Account{}, false
 		}
-		return sasl.Account{Credential: sasl.Credential(*c), Identity: sasl.Identity{User: name}}, true
+		account := sasl.Account{Credential: sasl.Credential(*c), Identity: sasl.Identity{User: name}}
+		if former, rotated := (*u.former.Load())[user]; rotated && time.Now().Before(former.Identity.Expires) {
+			account.Former = &former
+		}
+		return account, true
 	}
 }
 

@@ -10,10 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/metadata"
+	"odradek/broker/sasl"
 )
 
 // DescribeUserScramCredentials, key 50, version 0, returns the SCRAM mechanisms of users (KIP-554).
-// An empty list means all users. Only a credential's iteration count is disclosed.
+// An empty list means all users. Only a credential's iteration count is disclosed, and its salt
+// on request.
 func (h *Handler) describeUserSCRAM(_ context.Context, c call, req *kmsg.DescribeUserSCRAMCredentialsRequest) *kmsg.DescribeUserSCRAMCredentialsResponse {
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
 	if !h.authorizeCluster(c, OpDescribe) {
@@ -35,13 +37,15 @@ func (h *Handler) describeUserSCRAM(_ context.Context, c call, req *kmsg.Describ
 			counts[user.Name] = 1
 		}
 	}
+	withSalts := false
+	req.UnknownTags.Each(func(tag uint32, _ []byte) { withSalts = withSalts || tag == sasl.SaltTag })
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		resp.Results = append(resp.Results, scramOf(img, name, counts[name]))
+		resp.Results = append(resp.Results, scramOf(img, name, counts[name], withSalts))
 	}
 	return resp
 }
 
-func scramOf(img *metadata.Image, name string, count int) kmsg.DescribeUserSCRAMCredentialsResponseResult {
+func scramOf(img *metadata.Image, name string, count int, withSalts bool) kmsg.DescribeUserSCRAMCredentialsResponseResult {
 	result := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 	result.User = name
 	if count > 1 {
@@ -53,6 +57,9 @@ func scramOf(img *metadata.Image, name string, count int) kmsg.DescribeUserSCRAM
 		if credential := img.Credential(metadata.ScramUser{Name: name, Mechanism: mechanism}); credential != nil {
 			info := kmsg.NewDescribeUserSCRAMCredentialsResponseResultCredentialInfo()
 			info.Mechanism, info.Iterations = mechanism, credential.Iterations
+			if withSalts {
+				info.UnknownTags.Set(sasl.SaltTag, credential.Salt)
+			}
 			result.CredentialInfos = append(result.CredentialInfos, info)
 		}
 	}

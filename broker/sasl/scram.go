@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/sha512"
+	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -26,6 +27,9 @@ type Credential struct {
 type Account struct {
 	Credential
 	Identity Identity
+	// Former, if set, is the account of a previous password that is still valid. It has the same salt
+	// and iterations.
+	Former *Account
 }
 
 // Accounts looks up an account by user name, or by delegation token ID if isToken is set. It
@@ -160,18 +164,17 @@ func (s *scram) final(message string) ([]byte, error) {
 		return nil, fmt.Errorf("malformed client-final message: %w", err)
 	}
 	s.authMessage += message[:at]
-	key := s.hash.sign(s.account.StoredKey, s.authMessage)
-	if len(proof) != len(key) {
-		return nil, errCredentials
+	for account := &s.account; account != nil; account = account.Former {
+		key := s.hash.sign(account.StoredKey, s.authMessage)
+		if len(proof) != len(key) {
+			break
+		}
+		if subtle.XORBytes(key, key, proof); hmac.Equal(s.hash.sum(key), account.StoredKey) {
+			s.identity = &account.Identity
+			return []byte("v=" + base64.StdEncoding.EncodeToString(s.hash.sign(account.ServerKey, s.authMessage))), nil
+		}
 	}
-	for i := range key {
-		key[i] ^= proof[i]
-	}
-	if !hmac.Equal(s.hash.sum(key), s.account.StoredKey) {
-		return nil, errCredentials
-	}
-	s.identity = &s.account.Identity
-	return []byte("v=" + base64.StdEncoding.EncodeToString(s.hash.sign(s.account.ServerKey, s.authMessage))), nil
+	return nil, errCredentials
 }
 
 // unescapeName reads a saslname, in which a comma is =2C and an equals sign =3D.

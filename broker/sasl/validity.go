@@ -31,3 +31,7 @@ type LoginError struct {
 
 func (e *LoginError) Error() string { return e.Err.Error() }
 func (e *LoginError) Unwrap() error { return e.Err }
+
+// SaltTag is a tagged field of DescribeUserScramCredentials. If the request has it, each credential in
+// the response has it too, with the salt. A salt is no secret: SCRAM reveals it before a login.
+const SaltTag = 0x736c74

@@ -268,8 +268,9 @@ func TestRotateReplacesThePasswordOfEveryMechanism(t *testing.T) {
 	mustRun(t, "", "user", "rotate", "admin", "--dir", dir, "--command-config", admin)
 	mustRun(t, "", "topic", "list", "--command-config", admin)
 	for _, file := range old {
-		if r := odradek(t, "", "topic", "list", "--command-config", file); r.code == 0 {
-			t.Errorf("the old password still works: %+v", r)
-		}
+		mustRun(t, "", "topic", "list", "--command-config", file) // for 10 more minutes
+	}
+	if r := odradek(t, "", "user", "delete", "admin", "--command-config", admin); r.code == 0 || !strings.Contains(r.stderr, "another administrator") {
+		t.Errorf("deleting the command's own user: got %+v, want an error", r)
 	}
 }

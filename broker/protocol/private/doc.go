@@ -90,6 +90,8 @@
 //	          DescribeClientQuotas: the clients' budgets
 //	0x726a63  broker/protocol/clientload.rejectionsTag, since 0.7.0
 //	          DescribeClientQuotas: clients whose connections were closed
+//	0x736c74  broker/sasl.SaltTag, since 0.9.0
+//	          DescribeUserScramCredentials: the salts, which a rotation of passwords keeps
 //	0x66696e  broker/protocol/finished.tag, since 0.6.0
 //	          DescribeShareGroupOffsets, AlterShareGroupOffsets: the records after a
 //	          share group's start offset that it has already finished

@@ -88,7 +88,14 @@ func userCommand() *cobra.Command {
 		if err := cmp.Or(o.check(), cmdutil.CheckActionFlags(command, userActionFlags, "mechanism", "iterations")); err != nil {
 			return err
 		}
-		client, err := remote.Connect(command, *seeds)
+		r, err := remote.FromFlags(command, *seeds)
+		if err != nil {
+			return err
+		}
+		if err := o.checkNotOwnLogin(r.Config.Login); err != nil {
+			return err
+		}
+		client, err := r.Connect(command)
 		if err != nil {
 			return err
 		}
@@ -258,13 +265,30 @@ func (o *userOptions) credentialsFromConfig(command *cobra.Command, admin *kadm.
 // addUsers sets credentials one at a time, because a request may name each user only once.
 func addUsers(ctx context.Context, admin *kadm.Client, out io.Writer, users []config.User) error {
 	for _, u := range users {
-		resp, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: u.Name, Mechanism: scramMechanisms[u.Mechanism], Iterations: u.Iterations, Password: u.Password}})
-		if err := alterError(resp, err); err != nil {
-			return fmt.Errorf("user %s: %w", u.Name, err)
+		credential := kadm.UpsertSCRAM{User: u.Name, Mechanism: scramMechanisms[u.Mechanism], Iterations: u.Iterations, Password: u.Password}
+		if err := setCredential(ctx, admin, out, credential); err != nil {
+			return err
 		}
-		fmt.Fprintf(out, "%s can authenticate with %s.\n", u.Name, u.Mechanism)
 	}
 	return nil
+}
+
+func setCredential(ctx context.Context, admin *kadm.Client, out io.Writer, credential kadm.UpsertSCRAM) error {
+	if err := alterError(admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{credential})); err != nil {
+		return fmt.Errorf("user %s: %w", credential.User, err)
+	}
+	_, err := fmt.Fprintf(out, "%s can authenticate with %s.\n", credential.User, credential.Mechanism)
+	return err
+}
+
+// checkNotOwnLogin rejects the deletion of the credential with which the command has logged in. It may be
+// the only administrator's.
+func (o *userOptions) checkNotOwnLogin(login *config.Login) error {
+	if !o.remove || login == nil || login.User != o.name || scramMechanisms[login.Mechanism] == 0 ||
+		len(o.mechanisms) > 0 && !slices.Contains(o.mechanisms, login.Mechanism) {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: this command logs in as %s, who could not undo the deletion; run it as another administrator", o.name)
 }
 
 func (o *userOptions) delete(ctx context.Context, admin *kadm.Client, out io.Writer) error {
