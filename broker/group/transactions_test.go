@@ -204,7 +204,7 @@ func TestTransactionalCommitValidatesMember(t *testing.T) {
 }
 
 func TestMetadataLimitCountsCharacters(t *testing.T) {
-	m := &Machine{cfg: Config{MetadataBytesMax: 3}}
+	m := &Machine{cfg: &Config{MetadataBytesMax: 3}}
 	for metadata, want := range map[string]bool{"日本語": false, "a😀": false, "😀😀": true, "abcd": true} {
 		if got := m.isTooLarge(metadata); got != want {
 			t.Errorf("%q: too large is %t, want %t", metadata, got, want)

@@ -25,7 +25,7 @@ func offered(sessionMax time.Duration) []Mechanism {
 			return NewScram(hash, func(user string, _ bool) (Account, bool) {
 				salt := []byte("salt")
 				salted, err := hash.Salted(user, salt, 4096)
-				return Account{hash.Credential(salted, salt, 4096), Identity{User: user}}, err == nil && slices.Contains(users, user)
+				return Account{Credential: hash.Credential(salted, salt, 4096), Identity: Identity{User: user}}, err == nil && slices.Contains(users, user)
 			})
 		}
 	}

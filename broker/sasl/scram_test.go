@@ -26,7 +26,7 @@ func startScram(t testing.TB, user string) *scram {
 	t.Helper()
 	credential := pencil()
 	s := NewScram(SHA256, func(name string, _ bool) (Account, bool) {
-		return Account{credential, Identity{User: name}}, name == user
+		return Account{Credential: credential, Identity: Identity{User: name}}, name == user
 	}).(*scram)
 	s.nonce = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
 	return s

@@ -10,7 +10,7 @@ func TestRegisteredJSONSchemasCanBeProducedWith(t *testing.T) {
 	for _, test := range []struct{ schema, valid, invalid, cause string }{
 		{`{` + draft4 + `"type":"object","required":[]}`, `{}`, `1`, "want object"},
 		{`{"type":["string","string"],"examples":"x","minLength":-1,"allOf":[]}`, `""`, `1`, "want string"},
-		{`{"enum":[{"a":1},{"a":1}],"required":["a","a"]}`, `{"a":1}`, `{"a":2}`, "value must be"},
+		{`{"enum":[{"a":1},{"a":1}],"required":["a","a"]}`, `{"a":1}`, `{"a":2}`, "enum"},
 		{`{"properties":{"a":{"$id":"#root/a","type":"string"},"b":{"$id":"#root/a"}}}`, `{"b":1}`, `{"a":1}`, "/a"},
 		{`{"$schema":"http://json-schema.org/schema#","minimum":0,"exclusiveMinimum":true}`, `1`, `0`, "exclusiveMinimum"},
 		{`{"items":[{"type":"number"}],"additionalItems":false}`, `[1]`, `[1,2]`, "/1"},
