@@ -9,6 +9,7 @@ type Control struct {
 	HeartbeatInterval     time.Duration
 	QuorumFetchTimeout    time.Duration // for a voter that knows the quorum's leader
 	QuorumElectionTimeout time.Duration // for a voter that knows no leader
+	QuorumRequestTimeout  time.Duration // for the calls between the quorum's members
 	LeaderRebalance       bool
 	LeaderImbalanceCheck  time.Duration
 	// LeaderRecoveryTimeout is how long an election waits for absent replicas that it does not
@@ -37,6 +38,8 @@ var controlKeys = table(func(c *Control) []Key {
 			Doc: "Minimum time without contact with the quorum's leader before a voter starts an election."},
 		{Name: "controller.quorum.election.timeout.ms", Field: &c.QuorumElectionTimeout, Type: Int, Default: "1000", Rule: atLeast(0), Importance: High, Agreement: Own,
 			Doc: "Minimum time that a voter without a known leader waits before it starts or retries an election."},
+		{Name: "controller.quorum.request.timeout.ms", Field: &c.QuorumRequestTimeout, Type: Int, Default: "2000", Rule: atLeast(0), Importance: Medium, Agreement: Own,
+			Doc: "How long a request between the quorum's members may go without any data moving before it fails. It must exceed the duration of an fsync."},
 		{Name: "auto.leader.rebalance.enable", Field: &c.LeaderRebalance, Type: Boolean, Default: "true", Importance: High, Agreement: OfLeader,
 			Doc: "Periodically moves leadership back to the preferred replicas."},
 		{Name: "leader.imbalance.check.interval.seconds", Field: &c.LeaderImbalanceCheck, Type: Long, Default: "300", Rule: atLeast(1), Importance: High, Agreement: OfLeader,

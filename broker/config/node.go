@@ -139,7 +139,7 @@ func (n *Node) readDirs(r reader) error {
 
 func (n *Node) checkTimes(r reader) error {
 	positive := []string{"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "controller.quorum.fetch.timeout.ms", "controller.quorum.election.timeout.ms",
-		"replica.lag.time.max.ms", "replica.fetch.wait.max.ms", "replica.socket.timeout.ms", "default.replication.factor"}
+		"controller.quorum.request.timeout.ms", "replica.lag.time.max.ms", "replica.fetch.wait.max.ms", "replica.socket.timeout.ms", "default.replication.factor"}
 	for _, key := range positive {
 		if r.int64(key) < 1 && !(key == "default.replication.factor" && r.int64(key) == -1) {
 			return invalid(key, "%d; must be at least 1", r.int64(key))

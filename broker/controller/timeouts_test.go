@@ -2,13 +2,19 @@ package controller
 
 import (
 	"fmt"
+	"io"
+	"path"
 	"testing"
 	"testing/synctest"
 	"time"
+	"uuid"
 
+	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
+	"odradek/broker/controller/internal/raftnode"
+	"odradek/broker/env/memenv"
 )
 
 // Raft's timeout is controller.quorum.fetch.timeout.ms while a member has a leader, and
@@ -54,6 +60,49 @@ func TestHungNodeThatMayNotLeadIsGivenUpEarly(t *testing.T) {
 			if took := time.Since(start); err == nil || took > guessTimeout {
 				t.Errorf("with the hint %q, the attempt returned %v after %v, want an error within %v", hint, err, took, guessTimeout)
 			}
+		}
+	})
+}
+
+func TestElectionSucceedsIfVotesOutlastTheRequestTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, 2, 3)
+		for id := range c.controllers {
+			c.start(id, nil, func(cfg *Config) { cfg.QuorumFetchTimeout, cfg.QuorumElectionTimeout = 20*time.Second, 10*time.Second })
+		}
+		c.waitAlive(time.Minute)
+		old := c.leader()
+		c.kill(old)
+		for _, n := range c.nodes {
+			n.disk.SetHook(func(op memenv.Op) error {
+				if op.Kind == memenv.OpSync && path.Base(op.Name) == stableName {
+					time.Sleep(time.Second)
+				}
+				return nil
+			})
+		}
+		testutil.EventuallyWithin(t, 3*time.Minute, "a successor to fence the old leader", func() bool { return !c.any().Image().Alive(old) })
+	})
+}
+
+func TestRaftCallFailsAfterTheConfiguredRequestTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 7 * time.Second
+		c := newCluster(t, 1)
+		c.start(1, nil, func(cfg *Config) { cfg.QuorumRequestTimeout = timeout })
+		c.waitAlive(time.Minute)
+		hung, err := c.net.Listen(address(2))
+		testutil.Must(t, err)
+		defer hung.Close()
+		leader := c.nodes[1].raft
+		testutil.Must(t, leader.SetMember(t.Context(), raftnode.ServerID(uuid.New()), raft.ServerAddress(address(2)), false))
+		conn, err := hung.Accept()
+		testutil.Must(t, err)
+		defer conn.Close()
+		start := time.Now()
+		io.Copy(io.Discard, conn)
+		if took := time.Since(start); took != timeout {
+			t.Errorf("the leader closed the connection after %v of virtual time, want %v", took, timeout)
 		}
 	})
 }

@@ -20,9 +20,6 @@ const (
 	trailingLogsMin = 8
 	// logCache is the number of recent entries that are cached in memory.
 	logCache = 512
-	// raftTimeout limits the silence during Raft's network calls. A connection that hangs in a network
-	// partition is closed after this time.
-	raftTimeout = 2 * time.Second
 	// commitTimeout is how often the leader sends its commit index to an idle follower. Followers
 	// normally learn of a commit immediately (see Announcer), so this matters only if that message
 	// is lost. An unchanged commit index is not sent every time (see pacer).
@@ -39,6 +36,9 @@ type Config struct {
 	Snapshots raft.SnapshotStore
 	// FetchTimeout and ElectionTimeout are Kafka's controller.quorum.* timeouts (see timeouts.go).
 	FetchTimeout, ElectionTimeout time.Duration
+	// RequestTimeout limits the silence during Raft's network calls. A connection that hangs in a
+	// network partition is closed after this time.
+	RequestTimeout time.Duration
 	// SnapshotEntries replaces snapshotThreshold if it is not zero.
 	SnapshotEntries uint64
 	// Check filters incoming Raft calls, and rejects a call by returning an error. It may replace

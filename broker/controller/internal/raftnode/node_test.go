@@ -22,14 +22,15 @@ import (
 )
 
 // startNode starts a node with empty stores, which stops at the end of the test.
-func startNode(t *testing.T, network env.Net, address string) *Node {
+func startNode(t *testing.T, network env.Net, address string, changes ...func(*Config)) *Node {
 	listener, err := Listen(network, address, address, uuid.New())
 	testutil.Must(t, err)
 	var n *Node
 	store := raft.NewInmemStore()
-	n, err = Start(Config{
+	cfg := Config{
 		FSM: &raft.MockFSM{}, Log: &monotonicLog{LogStore: store}, Stable: store, Snapshots: raft.NewInmemSnapshotStore(),
-		FetchTimeout: 2 * time.Second, ElectionTimeout: time.Second, Closing: make(chan struct{}), Logger: slog.New(slog.DiscardHandler),
+		FetchTimeout: 2 * time.Second, ElectionTimeout: time.Second, RequestTimeout: 2 * time.Second,
+		Closing: make(chan struct{}), Logger: slog.New(slog.DiscardHandler),
 		CheckCandidate: func(uint64, uint64) error { return nil },
 		Check: func(call *raft.RPC) error {
 			if req, ok := call.Command.(*raft.InstallSnapshotRequest); ok && n.ExtendsSnapshot(req) {
@@ -38,7 +39,11 @@ func startNode(t *testing.T, network env.Net, address string) *Node {
 			}
 			return nil
 		},
-	}, listener)
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	n, err = Start(cfg, listener)
 	testutil.Must(t, err)
 	listener.Start(func(net.Conn) {}, func() {})
 	t.Cleanup(func() {

@@ -15,6 +15,10 @@ func (c Config) electionTimeout(hasLeader bool) time.Duration {
 	return max(c.ElectionTimeout, electionTimeoutMin)
 }
 
+// electionMax returns the longest time for which a candidate waits for votes. Raft chooses a random
+// time between the election timeout and this one.
+func (c Config) electionMax() time.Duration { return 2 * c.electionTimeout(false) }
+
 // lease returns how long a leader continues without contact from a majority. It is short enough for
 // the leader to step down before the others elect a new one. Heartbeats are a tenth to a fifth of
 // FetchTimeout apart, so the lease tolerates a few late ones.
