@@ -1,10 +1,8 @@
 package raftnode
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"os"
@@ -34,8 +32,7 @@ func startNode(t *testing.T, network env.Net, address string, changes ...func(*C
 		CheckCandidate: func(uint64, uint64) error { return nil },
 		Check: func(call *raft.RPC) error {
 			if req, ok := call.Command.(*raft.InstallSnapshotRequest); ok && n.ExtendsSnapshot(req) {
-				_, err := io.Copy(io.Discard, call.Reader)
-				return cmp.Or(err, ErrRedundantSnapshot)
+				return ErrRedundantSnapshot
 			}
 			return nil
 		},
