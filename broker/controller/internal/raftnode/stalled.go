@@ -24,7 +24,7 @@ func (n *Node) Stalled() bool { return n.transport.stalled.Load() }
 // appointSuccessor only saves time: without it, the voters wait for their election timeout.
 func (n *Node) appointSuccessor() {
 	for _, voter := range n.OtherVoters() {
-		if n.transport.TimeoutNow(voter.ID, voter.Address, &raft.TimeoutNowRequest{RPCHeader: n.header()}, &raft.TimeoutNowResponse{}) == nil {
+		if n.startElectionOn(voter) == nil {
 			return
 		}
 	}
