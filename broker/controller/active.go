@@ -394,15 +394,15 @@ func (a *active) propose(image *metadata.Image, batch metadata.Batch) (uint64, e
 		return 0, err
 	}
 	start := time.Now()
-	future := a.c.raft.ApplyLog(newEntry(image, entry), 0)
-	if err := a.c.raft.Await(future); err != nil {
+	index, response, err := a.c.raft.Propose(newEntry(image, entry))
+	if err != nil {
 		a.c.cfg.Logger.Info("metadata change failed", "error", err)
 		return 0, err
 	}
 	a.c.commitDurations.Observe(time.Since(start))
-	switch result := future.Response().(type) {
+	switch result := response.(type) {
 	case uint64:
-		a.announce(future.Index())
+		a.announce(index)
 		return result, nil
 	case error:
 		return 0, result

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"odradek/broker/base/broadcast"
 	"odradek/broker/controller/internal/datadir"
 	"odradek/broker/controller/internal/raftnode"
@@ -158,13 +156,7 @@ func (c *Controller) Leader() (nodeID int32, ok bool) {
 }
 
 // Reign returns the term in which this node leads the quorum. ok is false if it is not the leader.
-func (c *Controller) Reign() (term uint64, ok bool) {
-	// Terms only increase, and a leader's term never changes. So if the term is the same before and
-	// after reading the state, the state belongs to that term.
-	term = c.raft.CurrentTerm()
-	leads := c.raft.State() == raft.Leader && !c.raft.Stalled()
-	return term, leads && c.raft.CurrentTerm() == term
-}
+func (c *Controller) Reign() (term uint64, ok bool) { return c.raft.Reign() }
 
 // Applied returns the index of the last metadata log entry that this node has applied.
 func (c *Controller) Applied() uint64 { return c.raft.AppliedIndex() }

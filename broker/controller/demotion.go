@@ -70,7 +70,7 @@ func (a *active) yield(image *metadata.Image, voter int32, now time.Time) {
 			a.c.health.yieldedAt.Store(now.UnixNano())
 			a.sessions.renew(image, now)
 			a.c.cfg.Logger.Warn("most nodes' heartbeats do not arrive: handing over leadership of the metadata quorum", "successor", voter)
-			a.c.raft.LeadershipTransferToServer(to.ID, to.Address)
+			go a.c.transferLeadership(to)
 		}
 	}
 }

@@ -142,36 +142,19 @@ func (a *active) watchDiskSpace() {
 	}
 }
 
-// yieldLeadership transfers the leadership to the most up-to-date live voter with free disk space.
-// If there is none, this node remains the leader.
+// yieldLeadership transfers the leadership to a live voter with free disk space. If there is none,
+// this node remains the leader.
 func (a *active) yieldLeadership() {
-	future := a.c.raft.GetConfiguration()
-	if future.Error() != nil {
-		return
-	}
 	image, now := a.c.Image(), time.Now()
-	var to raft.Server
-	newest := int64(-1)
-	for _, server := range future.Configuration().Servers {
-		node := nodeOf(image, server.ID)
+	voters := slices.DeleteFunc(a.c.raft.OtherVoters(), func(voter raft.Server) bool {
+		node := nodeOf(image, voter.ID)
 		session := a.sessions.nodes[node]
-		if server.Suffrage != raft.Voter || node == a.c.cfg.NodeID || !image.Alive(node) || session == nil || session.full || !session.deadline.After(now) {
-			continue
-		}
-		if session.version > newest {
-			to, newest = server, session.version
-		}
+		return !image.Alive(node) || session == nil || session.full || !session.deadline.After(now)
+	})
+	if len(voters) > 0 {
+		a.c.cfg.Logger.Warn("disk full: handing over leadership of the metadata quorum")
+		go a.c.transferLeadership(voters...)
 	}
-	if to.ID == "" {
-		return
-	}
-	a.c.cfg.Logger.Warn("disk full: handing over leadership of the metadata quorum", "address", to.Address)
-	transfer := a.c.raft.LeadershipTransferToServer(to.ID, to.Address)
-	go func() {
-		if err := a.c.raft.Await(transfer); err != nil {
-			a.c.cfg.Logger.Info("handing over leadership of the metadata quorum failed", "error", err)
-		}
-	}()
 }
 
 // reportsFullDisk reports whether a heartbeat carries fullTag.

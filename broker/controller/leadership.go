@@ -3,6 +3,8 @@ package controller
 import (
 	"context"
 	"sync"
+
+	"github.com/hashicorp/raft"
 )
 
 // leadership holds Raft's latest leadership notification until Controller.lead can act on it.
@@ -94,5 +96,12 @@ func (c *Controller) lead() {
 			<-stopped
 			return
 		}
+	}
+}
+
+// transferLeadership hands the quorum's leadership over to one of some voters, and logs a failure.
+func (c *Controller) transferLeadership(voters ...raft.Server) {
+	if err := c.raft.HandOver(voters...); err != nil {
+		c.cfg.Logger.Info("handing over leadership of the metadata quorum failed", "error", err)
 	}
 }

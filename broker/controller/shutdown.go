@@ -100,15 +100,14 @@ func (c *Controller) handOver(ctx context.Context) error {
 	if c.raft.State() != raft.Leader || len(c.raft.OtherVoters()) == 0 {
 		return nil
 	}
-	done := make(chan error, 1)
-	go func() { done <- c.raft.Await(c.raft.LeadershipTransfer()) }()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		c.transferLeadership(c.raft.OtherVoters()...)
+	}()
 	select {
-	case err := <-done:
-		if err != nil {
-			// The other voters elect a leader after this node has stopped.
-			c.cfg.Logger.Info("handing over leadership of the metadata quorum failed", "error", err)
-		}
-		return nil
+	case <-done:
+		return nil // after a failure, the other voters elect a leader when this node has stopped
 	case <-ctx.Done():
 		return ctx.Err()
 	}

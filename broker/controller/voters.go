@@ -130,7 +130,7 @@ func (c *Controller) members(sessions map[int32]*session, now time.Time) (member
 // handOverNow transfers the quorum's leadership to another voter.
 func (c *Controller) handOverNow() error {
 	c.cfg.Logger.Info("handing over leadership of the metadata quorum, to leave its voters")
-	return c.raft.Await(c.raft.LeadershipTransfer())
+	return c.raft.HandOver(c.raft.OtherVoters()...)
 }
 
 // handOverIfRemoved intercepts a valid request to remove this node from the voters, and reports

@@ -79,6 +79,16 @@ func startLeader(t *testing.T, network env.Net) *Node {
 	return n
 }
 
+// startQuorum starts three voters.
+func startQuorum(t *testing.T, network env.Net) (leader, a, b *Node) {
+	leader, a, b = startLeader(t, network), startNode(t, network, "a:9093"), startNode(t, network, "b:9093")
+	testutil.Must(t, leader.SetMember(t.Context(), a.ID, "a:9093", true))
+	testutil.Must(t, leader.SetMember(t.Context(), b.ID, "b:9093", true))
+	replicate(t, leader, a)
+	replicate(t, leader, b)
+	return leader, a, b
+}
+
 // replicate commits an entry, and waits until a member has applied it.
 func replicate(t *testing.T, leader, member *Node) {
 	t.Helper()

@@ -1,6 +1,10 @@
 package raftnode
 
-import "github.com/hashicorp/raft"
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+)
 
 // SetStalled records whether the disk with Raft's stores hangs, and reports whether that is a change.
 //
@@ -21,11 +25,16 @@ func (n *Node) SetStalled(stalled bool) (changed bool) {
 // Stalled returns the value from SetStalled.
 func (n *Node) Stalled() bool { return n.transport.stalled.Load() }
 
-// appointSuccessor only saves time: without it, the voters wait for their election timeout.
+// appointSuccessor only saves time: without it, the voters wait for their election timeout. It
+// chooses the first voter that responds to a pre-vote request, which changes no state.
 func (n *Node) appointSuccessor() {
-	for _, voter := range n.OtherVoters() {
-		if n.startElectionOn(voter) == nil {
-			return
-		}
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.electionTimeout(true))
+	defer cancel()
+	req := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: n.CurrentTerm()}
+	successor, found := firstVoter(ctx, n.OtherVoters(), func(_ context.Context, voter raft.Server) bool {
+		return n.transport.NetworkTransport.RequestPreVote(voter.ID, memberAddress(voter.ID, voter.Address), req, &raft.RequestPreVoteResponse{}) == nil
+	})
+	if found {
+		_ = n.startElectionOn(successor)
 	}
 }

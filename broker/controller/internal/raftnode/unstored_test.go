@@ -13,13 +13,7 @@ import (
 
 func TestLeaderDoesNotUseAChangeThatItCannotStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memenv.NewNet()
-		old, a, b := startLeader(t, network), startNode(t, network, "a:9093"), startNode(t, network, "b:9093")
-		testutil.Must(t, old.SetMember(t.Context(), a.ID, "a:9093", true))
-		testutil.Must(t, old.SetMember(t.Context(), b.ID, "b:9093", true))
-		replicate(t, old, a)
-		replicate(t, old, b)
-
+		old, a, b := startQuorum(t, memenv.NewNet())
 		full := &old.cfg.Log.(*monotonicLog).full
 		full.Store(true)
 		change := old.DemoteVoter(b.ID, 0, 0)
