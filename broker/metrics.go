@@ -223,7 +223,14 @@ func (b *Broker) measureScrub(m *metrics.Measures) {
 
 // nodeProblems returns the problems that belong to no data directory.
 func (b *Broker) nodeProblems() []problem.Problem {
-	return slices.Concat(b.tierProblems(), b.letterProblems(), b.givenUpProblems(), b.tokenProblems(), b.handler.HistoryProblems())
+	return slices.Concat(b.tierProblems(), b.letterProblems(), b.givenUpProblems(), b.tokenProblems(), b.handler.HistoryProblems(), b.metadataProblems())
+}
+
+func (b *Broker) metadataProblems() []problem.Problem {
+	if err := b.controller.LogDamage(); err != nil {
+		return []problem.Problem{{Kind: problem.MetadataDamaged, Detail: oneLine(err)}}
+	}
+	return nil
 }
 
 // lostRangesMax limits the number of series of metrics.OffsetsLost.

@@ -161,6 +161,10 @@ func (c *Controller) Reign() (term uint64, ok bool) { return c.raft.Reign() }
 // Applied returns the index of the last metadata log entry that this node has applied.
 func (c *Controller) Applied() uint64 { return c.raft.AppliedIndex() }
 
+// LogDamage returns the error of a read from the metadata log or its snapshot, until the node has
+// repaired the damage.
+func (c *Controller) LogDamage() error { return c.raft.Damage() }
+
 // BrokerEpoch returns the epoch of this process's registration, or -1 before it is registered.
 func (c *Controller) BrokerEpoch() int64 { return c.epoch.Load() }
 

@@ -211,7 +211,7 @@ func (l *Log) segmentFor(index uint64) (*segment, error) {
 	if n := len(l.segments); n > 0 {
 		last := l.segments[n-1]
 		switch {
-		case index == last.next() && last.end < l.maxBytes:
+		case index == last.next() && last.end < l.maxBytes && !last.sealed:
 			return last, nil
 		case index < last.next() && l.lastIndex() != 0:
 			return nil, fmt.Errorf("raftstore: entry %d already exists, the log ends at %d", index, last.next()-1)
@@ -227,6 +227,17 @@ func (l *Log) segmentFor(index uint64) (*segment, error) {
 	}
 	l.segments = append(l.segments, s)
 	return s, nil
+}
+
+// Seal makes the next entry start a new segment, so that the current ones can be deleted soon. It
+// returns the last index.
+func (l *Log) Seal() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n := len(l.segments); n > 0 {
+		l.segments[n-1].sealed = l.segments[n-1].end > 0
+	}
+	return l.lastIndex()
 }
 
 // DeleteRange deletes the entries from min to max, which must be a prefix or a suffix of the log.

@@ -44,8 +44,9 @@ type segment struct {
 	offsets []int64 // Invariant: offsets[i] is the position of entry first+i
 	// crcs holds the verified CRC of each entry. Each CRC is an input to the next entry's, and
 	// rereading it from disk could return a wrong value.
-	crcs []uint32
-	end  int64 // position of the next entry
+	crcs   []uint32
+	end    int64 // position of the next entry
+	sealed bool  // see Log.Seal
 }
 
 func segmentName(dir string, first uint64) string {

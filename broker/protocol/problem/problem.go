@@ -85,6 +85,8 @@ const (
 	HistoryFailed Kind = "history_failed"
 	// TokenKeysMissing means that a listener has never loaded the keys of its identity provider.
 	TokenKeysMissing Kind = "token_keys_missing"
+	// MetadataDamaged means that part of a node's metadata log is unreadable and not repaired yet.
+	MetadataDamaged Kind = "metadata_damaged"
 )
 
 // Kinds lists the kinds that this release reports.
@@ -118,6 +120,7 @@ var Kinds = []Kind{
 	RecordsGivenUp,
 	HistoryFailed,
 	TokenKeysMissing,
+	MetadataDamaged,
 }
 
 // Problem is a problem of one replica, or of a whole data directory if Topic is empty. Problems

@@ -16,7 +16,8 @@ var (
 	withoutBrokerRole = condition{"%s is not a broker", "%s are not brokers", "Run %s with the broker role, or move the replicas to other nodes"}
 	stopped           = condition{"%s is down", "%s are down", "Start %s"}
 	silent            = condition{"%s does not respond", "%s do not respond", "Check the machine, process and network of %s"}
-	fenced            = condition{"%s is running but fenced", "%s are running but fenced", "Check the network between the controllers and %s"}
+	fenced            = condition{"%s is running but fenced", "%s are running but fenced", "Read the logs of %s and of the active controller, and check the network between them"}
+	withoutMetadata   = condition{fenced.singular, fenced.plural, "See the damaged metadata log, which may keep %s from catching up"}
 	behind            = condition{"replicas on %s have not caught up", "replicas on %s have not caught up", "If they don't catch up, look for errors and throttling in the log of %s"}
 )
 
@@ -26,6 +27,8 @@ func (c *Cluster) conditionOf(id int32) condition {
 		return withoutBrokerRole
 	case reason != "":
 		return condition{"%s is unhealthy (" + reason + ")", "%s are unhealthy (" + reason + ")", "Repair %s"}
+	case n.Responds && c.hasDamagedMetadata():
+		return withoutMetadata
 	case n.Responds:
 		return fenced
 	case n.Unreachable || n.Silent:

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"odradek/broker/protocol/health"
+	"odradek/broker/protocol/problem"
 )
 
 func TestDemotedNodeIsNamedWithItsReason(t *testing.T) {
@@ -44,5 +45,16 @@ func TestNodeThatMayBeRunningIsNotCalledDown(t *testing.T) {
 		if got := fmt.Sprint(ExamineCluster(c)); !strings.Contains(got, "(orders-0): "+want) || strings.Contains(got, "is down") || strings.Contains(got, "Start ") {
 			t.Errorf("got %s, want %q and no advice to start the node", got, want)
 		}
+	}
+}
+
+func TestNetworkIsNotBlamedForADamagedMetadataLog(t *testing.T) {
+	c := healthy()
+	c.Nodes[0].Dirs = []Dir{{Path: "/data", Total: -1, Usable: -1, Problems: []problem.Problem{{Kind: problem.MetadataDamaged, Detail: "index 7"}}}}
+	c.Nodes[2] = Node{ID: 3, Address: "c:9092", Down: true, Responds: true}
+	c.Topics[0].Partitions[0].ISR = []int32{1, 2}
+	got := fmt.Sprint(ExamineCluster(c))
+	if !strings.Contains(got, "node 1, /data: the metadata log is damaged") || strings.Contains(got, "network") || strings.Contains(got, "firewall") {
+		t.Errorf("got %s, want the damage on node 1, and no advice about the network", got)
 	}
 }

@@ -26,9 +26,11 @@ func downNodes(c *Cluster) (found []Finding) {
 		case n.Unreachable:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is registered as running, but does not respond at %s", n.ID, n.Address),
 				"Check its process and log, the network, and its advertised.listeners"})
+		case n.Responds && c.hasDamagedMetadata():
+			found = append(found, Finding{Warning, fmt.Sprintf("node %d responds at %s, but is fenced", n.ID, n.Address), fmt.Sprintf(withoutMetadata.remedy, "it")})
 		case n.Responds:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d responds at %s, but is fenced: it can't reach an active controller, or is still starting", n.ID, n.Address),
-				"Read its log, and check the firewalls, routes, names and certificates of the controller listeners"})
+				"Read its log and the active controller's, and check the firewalls, routes, names and certificates of the controller listeners"})
 		case n.Silent:
 			found = append(found, Finding{Warning, fmt.Sprintf("node %d is fenced, and requests to %s time out", n.ID, n.Address),
 				fmt.Sprintf("Check its machine, process and network. If it is permanently lost: odradek cluster decommission %d", n.ID)})

@@ -85,6 +85,8 @@ var problemTexts = map[problem.Kind]problemText{
 		"Check that the quorum has an active controller. The node's log has each of them as \"administrative change\""},
 	problem.TokenKeysMissing: {Critical, "the node can't verify tokens, so it is not ready and closes the connections of OAUTHBEARER clients",
 		"Make the identity provider reachable from the node, which retries every 5 seconds. Until then, restart no other node: it would lose its keys too"},
+	problem.MetadataDamaged: {Warning, "the metadata log is damaged and not repaired yet, so other nodes may be unable to catch up",
+		"The node retries by itself, and logs why a repair fails. Check the disk and its free space. Do not restart the node before the repair: it may not start"},
 	problem.StoreMismatch: {Warning, "the node does not use the cluster's object store, so it can't upload or read tiered records",
 		"Set the same remote.log.storage.url on all brokers, and restart those that you have changed"},
 }
@@ -117,6 +119,14 @@ func reportedProblems(c *Cluster) (found []Finding) {
 		}
 	})
 	return found
+}
+
+// hasDamagedMetadata reports whether some node can't read its metadata log.
+func (c *Cluster) hasDamagedMetadata() (damaged bool) {
+	c.eachDir(func(_ int32, d *Dir) {
+		damaged = damaged || slices.ContainsFunc(d.Problems, func(p problem.Problem) bool { return p.Kind == problem.MetadataDamaged })
+	})
+	return damaged
 }
 
 // describeProblem formats a problem's partition, offsets and detail, omitting those that are not

@@ -31,7 +31,7 @@ const (
 // Config configures a Node.
 type Config struct {
 	FSM       raft.FSM
-	Log       raft.LogStore
+	Log       Log
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
 	// FetchTimeout and ElectionTimeout are Kafka's controller.quorum.* timeouts (see timeouts.go).

@@ -60,6 +60,11 @@ type monotonicLog struct {
 
 func (*monotonicLog) IsMonotonic() bool { return true }
 
+func (l *monotonicLog) Seal() uint64 {
+	last, _ := l.LastIndex()
+	return last
+}
+
 func (l *monotonicLog) StoreLogs(logs []*raft.Log) error {
 	if l.slow.Swap(false) {
 		time.Sleep(time.Second)
