@@ -64,24 +64,22 @@ func TestHungNodeThatMayNotLeadIsGivenUpEarly(t *testing.T) {
 	})
 }
 
-func TestElectionSucceedsIfVotesOutlastTheRequestTimeout(t *testing.T) {
+// A vote then takes longer than the default timeouts of both a request and an election.
+func TestElectionSucceedsWithSlowFsyncs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 1, 2, 3)
-		for id := range c.controllers {
-			c.start(id, nil, func(cfg *Config) { cfg.QuorumFetchTimeout, cfg.QuorumElectionTimeout = 20*time.Second, 10*time.Second })
-		}
-		c.waitAlive(time.Minute)
+		c := startCluster(t, 1, 2, 3)
+		createTopic(t, c.any(), "t", 1, 1)
 		old := c.leader()
-		c.kill(old)
 		for _, n := range c.nodes {
 			n.disk.SetHook(func(op memenv.Op) error {
 				if op.Kind == memenv.OpSync && path.Base(op.Name) == stableName {
-					time.Sleep(time.Second)
+					time.Sleep(1100 * time.Millisecond)
 				}
 				return nil
 			})
 		}
-		testutil.EventuallyWithin(t, 3*time.Minute, "a successor to fence the old leader", func() bool { return !c.any().Image().Alive(old) })
+		c.kill(old)
+		testutil.EventuallyWithin(t, time.Hour, "a successor to fence the old leader", func() bool { return !c.any().Image().Alive(old) })
 	})
 }
 
