@@ -125,7 +125,7 @@ var permissionCases = []permissionCase{
 	{row: "`apply` of topics", setup: []string{"topic create t -p 1", "topic create t-old"}, line: "apply @topics --prune topics --execute", done: "Changes made: 4."},
 	{row: "`apply` of group settings", line: "apply @groups --execute", done: "Changes made: 1."},
 	{row: "`apply` of quotas and ACLs", line: "apply @access --execute", done: "Changes made: 2."},
-	{row: "`cluster maintenance`", line: "cluster maintenance 1 --undo", done: "node 1 is not in maintenance"},
+	{row: "`cluster maintenance`", setup: []string{"topic create t --if-not-exists"}, line: "cluster maintenance 1 --undo", done: "node 1 is not in maintenance"},
 	{row: "`cluster drain`", nodes: 2, setup: []string{"topic create t --replica-assignment 2 --if-not-exists"}, line: "cluster drain 2 --yes", done: "1 partitions changed"},
 	{row: "`cluster balance`", nodes: 2, setup: unevenSetup, line: "cluster balance --yes", done: "balanced: 2 partitions changed"},
 	{row: "either with `--throttle`", nodes: 2, setup: unevenSetup, line: "cluster balance --yes --throttle 1GiB", done: "balanced: 2 partitions changed"},
