@@ -69,19 +69,24 @@ func TimeLag(rows []Row) int64 {
 
 // Progress returns a row for each partition for which the group has an offset, or that a member reads.
 func Progress(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
-	var fetched kadm.FetchOffsetsResponse
-	if g.Type != Share {
-		fetched.Fetched, fetched.Err = kadm.NewClient(client).FetchOffsets(ctx, g.Group)
-	}
-	rows, err := rowsOf(ctx, client, g, fetched)
+	rows, err := UnmeasuredRows(ctx, client, g)
 	if err != nil {
 		return nil, err
 	}
 	return rows, Measure(ctx, client, rows)
 }
 
-// describesMax is the number of groups that ProgressOfAll describes concurrently.
-const describesMax = 16
+// UnmeasuredRows returns the rows of Progress before [Measure] has completed them.
+func UnmeasuredRows(ctx context.Context, client *kgo.Client, g Group) ([]Row, error) {
+	var fetched kadm.FetchOffsetsResponse
+	if g.Type != Share {
+		fetched.Fetched, fetched.Err = kadm.NewClient(client).FetchOffsets(ctx, g.Group)
+	}
+	return rowsOf(ctx, client, g, fetched)
+}
+
+// DescribesMax is the number of groups to describe concurrently.
+const DescribesMax = 16
 
 // uncommittedMax limits the rows of ProgressOfAll for partitions without a committed offset. Many
 // groups can claim the same partitions at almost no cost to a broker.
@@ -99,7 +104,7 @@ func ProgressOfAll(ctx context.Context, client *kgo.Client, listed []Listed) (ma
 	}
 	fetched := FetchOffsets(ctx, client, committers)
 	rows, errs := make([][]Row, len(listed)), make([]error, len(listed))
-	slots := make(chan struct{}, describesMax)
+	slots := make(chan struct{}, DescribesMax)
 	var running sync.WaitGroup
 	var uncommitted atomic.Int64
 	for i, l := range listed {

@@ -1,10 +1,9 @@
 package recordtext
 
 import (
-	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -19,15 +18,15 @@ import (
 // jsonRecord is the JSON form of a record, as [FromJSON] reads it. It uses partition, timestamp,
 // headers, key, value and the messages, and ignores the other fields.
 type jsonRecord struct {
-	Topic         string          `json:"topic"`
-	Partition     *int32          `json:"partition"`
-	Offset        int64           `json:"offset"`
-	LeaderEpoch   int32           `json:"leader_epoch"`
-	Timestamp     json.RawMessage `json:"timestamp"`
-	TimestampType string          `json:"timestamp_type"`
-	Headers       []header        `json:"headers"`
-	Key           data            `json:"key"`
-	Value         data            `json:"value"`
+	Topic         string         `json:"topic"`
+	Partition     *int32         `json:"partition"`
+	Offset        int64          `json:"offset"`
+	LeaderEpoch   int32          `json:"leader_epoch"`
+	Timestamp     jsontext.Value `json:"timestamp"`
+	TimestampType string         `json:"timestamp_type"`
+	Headers       []header       `json:"headers"`
+	Key           data           `json:"key"`
+	Value         data           `json:"value"`
 	Messages
 	// Error is the reason why an export of the console lacks this record.
 	Error string `json:"error,omitempty"`
@@ -63,22 +62,28 @@ func appendData(text, d []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(text, `{"base64":"`...), d), `"}`...)
 }
 
-// UnmarshalJSON implements json.Unmarshaler.
-func (d *data) UnmarshalJSON(text []byte) error {
-	var value *string
-	if json.Unmarshal(text, &value) == nil {
-		if *d = nil; value != nil {
-			*d = []byte(*value)
-		}
-		return nil
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (d *data) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
+	value, err := decoder.ReadValue()
+	if err != nil {
+		return err
 	}
 	var binary encoded
-	if err := decodeStrict(text, &binary); err != nil || binary.Base64 == nil {
-		return errors.New(`a key or value must be a string, {"base64": "…"} or null`)
+	switch {
+	case value.Kind() == 'n':
+		*d = nil
+	case value.Kind() == '"':
+		*d, err = jsontext.AppendUnquote(make([]byte, 0, len(value)), value)
+	case json.Unmarshal(value, &binary, readOptions) == nil && binary.Base64 != nil:
+		*d = binary.Base64
+	default:
+		err = errors.New(`a key or value must be a string, {"base64": "…"} or null`)
 	}
-	*d = binary.Base64
-	return nil
+	return err
 }
+
+// readOptions rejects misspelled fields, but not another letter case.
+var readOptions = json.JoinOptions(json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true))
 
 // AppendJSON appends a record to text as one line of JSON. [FromJSON] restores its key, value and
 // headers byte for byte. messages is set if the record was decoded with Protobuf schemas.
@@ -115,7 +120,7 @@ func AppendJSON(text []byte, r *kgo.Record, messages Messages) []byte {
 // PartitionOf returns the partition of a JSON record, or AnyPartition if it has none or is invalid.
 func PartitionOf(line []byte) int32 {
 	o := struct{ Partition int32 }{AnyPartition}
-	if json.Unmarshal(line, &o) != nil {
+	if json.Unmarshal(line, &o, json.MatchCaseInsensitiveNames(true)) != nil {
 		return AnyPartition
 	}
 	return o.Partition
@@ -124,12 +129,15 @@ func PartitionOf(line []byte) int32 {
 // FromJSON parses a record from a JSON object. All fields are optional, and the topic and offset
 // are ignored. readTime parses a timestamp that a person or a script has written.
 func FromJSON(line []byte, readTime func(string) (time.Time, error)) (*kgo.Record, Messages, error) {
-	if !utf8.Valid(line) { // the decoder would replace the bytes
-		return nil, Messages{}, errors.New(`the text is not UTF-8: convert the file, or write binary data as {"base64": "…"}`)
-	}
 	var o jsonRecord
-	if err := decodeStrict(line, &o); err != nil {
-		return nil, Messages{}, err
+	switch err := json.Unmarshal(line, &o, readOptions); {
+	case err == nil:
+	case !utf8.Valid(line):
+		return nil, Messages{}, errors.New(`the text is not UTF-8: convert the file, or write binary data as {"base64": "…"}`)
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, Messages{}, errors.New("expected a complete JSON object")
+	default:
+		return nil, Messages{}, fmt.Errorf("invalid JSON record: %w", err)
 	}
 	if o.Error != "" {
 		return nil, Messages{}, fmt.Errorf("the export lacks the record at offset %d: %s", o.Offset, o.Error)
@@ -162,20 +170,4 @@ func (o *jsonRecord) time(readTime func(string) (time.Time, error)) (time.Time, 
 		return time.UnixMilli(ms), nil
 	}
 	return readTime(strings.Trim(text, `"`))
-}
-
-// decodeStrict decodes exactly one JSON value and rejects unknown fields.
-func decodeStrict(text []byte, value any) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(value); err != nil {
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return errors.New("expected a complete JSON object")
-		}
-		return fmt.Errorf("invalid JSON record: %w", err)
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("expected only one JSON object")
-	}
-	return nil
 }

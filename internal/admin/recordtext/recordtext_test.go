@@ -142,7 +142,7 @@ func TestFromJSONRejectsInvalidRecords(t *testing.T) {
 		`{"value": 1}`:            "a key or value must be a string",
 		`{"vaule": "x"}`:          "vaule",
 		`{"value": {"base64":1}}`: "a key or value must be a string",
-		`{"value": "x"} {}`:       "only one JSON object",
+		`{"value": "x"} {}`:       "after top-level value",
 		"{\"value\": \"\xe9\"}":   "not UTF-8",
 		`{"value": `:              "a complete JSON object",
 		``:                        "a complete JSON object",

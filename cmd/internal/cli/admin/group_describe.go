@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
 	"odradek/broker/base/quote"
 	"odradek/cmd/internal/cli/cmdutil"
@@ -32,23 +33,40 @@ type groupView struct {
 // show describes the groups. The JSON output is an object for a single --group, and a list
 // otherwise. With --all-groups, a group that can't be described does not hide the others.
 func (o groupOptions) show(ctx context.Context, client *kgo.Client, out io.Writer) error {
+	all, errs := make([]groupView, len(o.groups)), make([]error, len(o.groups))
+	var describing errgroup.Group
+	describing.SetLimit(groups.DescribesMax)
+	for i, id := range o.groups {
+		describing.Go(func() error {
+			view := &all[i]
+			if view.describedGroup, errs[i] = groups.Describe(ctx, client, id); errs[i] == nil && !o.members && !o.states.isSet {
+				view.Partitions, errs[i] = groups.UnmeasuredRows(ctx, client, view.describedGroup)
+			}
+			return nil
+		})
+	}
+	_ = describing.Wait() // The errors are in errs.
 	views := []groupView{}
+	var rows [][]groups.Row
 	var failed []error
-	for _, id := range o.groups {
-		g, err := groups.Describe(ctx, client, id)
-		view := groupView{describedGroup: g}
-		if err == nil && !o.members && !o.states.isSet {
-			view.Partitions, err = groups.Progress(ctx, client, g)
-			view.Blocked = groups.Blockages(ctx, client, g, view.Partitions)
-			sortByLag(view.Partitions, o.sort, func(r groups.Row) []groups.Row { return []groups.Row{r} })
-		}
+	for i, err := range errs {
 		switch {
 		case err == nil:
-			views = append(views, view)
+			views, rows = append(views, all[i]), append(rows, all[i].Partitions)
 		case !o.allGroups || remote.IsTransient(err) || ctx.Err() != nil:
 			return err
 		default:
 			failed = append(failed, errors.New(err.Error())) // a retrier would unwrap it, and lose the name
+		}
+	}
+	if !o.members && !o.states.isSet {
+		if err := groups.Measure(ctx, client, rows...); err != nil {
+			return err
+		}
+		for i := range views {
+			view := &views[i]
+			view.Blocked = groups.Blockages(ctx, client, view.describedGroup, view.Partitions)
+			sortByLag(view.Partitions, o.sort, func(r groups.Row) []groups.Row { return []groups.Row{r} })
 		}
 	}
 	sortByLag(views, o.sort, func(g groupView) []groups.Row { return g.Partitions })

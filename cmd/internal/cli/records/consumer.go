@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -39,7 +40,6 @@ type consumer struct {
 	// progress line.
 	sharesTerminal bool
 	status         *status
-	line           []byte
 
 	plan    map[string]topicPlan       // by topic; nil until it is needed
 	next    map[remote.Partition]int64 // the offset after the last record or marker received
@@ -54,6 +54,10 @@ func consume(command *cobra.Command, r *remote.Cluster, o *consumeOptions) (err 
 	c := &consumer{
 		consumeOptions: o, retrier: remote.RetrierOf(command), stdout: command.OutOrStdout(), status: newStatus(command.ErrOrStderr()),
 		next: map[remote.Partition]int64{}, started: map[remote.Partition]bool{},
+	}
+	// Each record is garbage once it is printed, so the default would collect after nearly every fetch.
+	if os.Getenv("GOGC") == "" {
+		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
 	c.out, c.sharesTerminal = bufio.NewWriterSize(cmdutil.Escaped(c.stdout), 1<<20), !isRegularFile(c.stdout)
 	c.retrier.Stderr, c.schemas.warn = c.status, c.status.warnOnce
@@ -305,9 +309,10 @@ func (c *consumer) printPartition(id remote.Partition, p kgo.FetchPartition) (la
 // isFull reports whether --max-messages is reached.
 func (c *consumer) isFull() bool { return c.maxMessages > 0 && c.printed >= c.maxMessages }
 
-func (c *consumer) print(r *kgo.Record) (err error) {
+func (c *consumer) print(r *kgo.Record) error {
 	c.printed++ // As in Kafka's tool, a skipped record counts too.
-	if c.line, err = c.append(c.line[:0], r); err != nil {
+	line, err := c.append(c.out.AvailableBuffer(), r)
+	if err != nil {
 		if !c.skipErrors || errors.Is(err, remote.ErrRegistryAccess) {
 			return err
 		}
@@ -316,7 +321,7 @@ func (c *consumer) print(r *kgo.Record) (err error) {
 	if c.sharesTerminal {
 		c.status.clear()
 	}
-	_, err = c.out.Write(c.line)
+	_, err = c.out.Write(line)
 	return err
 }
 
