@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/passing"
-	"odradek/broker/config"
+	"odradek/internal/admin/acls"
 	"odradek/internal/mirror/stall"
 )
 
@@ -97,7 +97,10 @@ func (l *Link) syncACLs(ctx context.Context, topics []string, rejected rejectedR
 		state.lock = (targetOpen || !known) && !sourceOpen
 		plan = planACLs(state)
 	}
-	l.reportACLs(append(describeUncopied(state, plan), l.describeInertDenials(ctx, plan)...))
+	l.reportACLs(describeUncopied(state, plan))
+	if err := l.rejectInertDenials(ctx, plan, rejected); err != nil {
+		return err
+	}
 	return l.applyACLs(ctx, state, plan, rejected)
 }
 
@@ -116,6 +119,9 @@ func (l *Link) applyACLs(ctx context.Context, state aclState, plan aclPlan, reje
 	}
 	// After a rejection, no change may widen the access to that resource. Others are not affected.
 	blocked := map[aclResource]bool{}
+	for r := range rejected {
+		blocked[aclResource{r.resource, r.name}] = true
+	}
 	apply := func(all []rule, widening kmsg.ACLPermissionType, change func(context.Context, kmsg.Requestor, []rule) error) error {
 		return inRequests(all, func(batch []rule) error {
 			batch = slices.DeleteFunc(slices.Clone(batch), func(r rule) bool { return r.permission == widening && blocked[aclResource{r.resource, r.name}] })
@@ -261,23 +267,30 @@ func describeUncopied(state aclState, plan aclPlan) (lines []string) {
 	return lines
 }
 
-// describeInertDenials returns a message for each copied DENY for a group that may restrict no client
-// of the target.
-func (l *Link) describeInertDenials(ctx context.Context, plan aclPlan) (lines []string) {
-	denials := slices.DeleteFunc(sortedRules(plan.managed), func(r rule) bool { return !r.denies() || !strings.HasPrefix(r.principal, "Group:") })
-	if len(denials) == 0 {
-		return nil
-	}
-	settings, _ := brokerSettings(ctx, l.target) // the message also holds if they can't be read
-	for _, c := range settings {
-		if strings.HasSuffix(c.Key, config.GroupsClaim) && (c.Sensitive || strings.TrimSpace(c.MaybeValue()) != "") {
-			return nil
+// rejectInertDenials adds to rejected each DENY for a group of users that would restrict no client of
+// the target, unless the user accepts that.
+func (l *Link) rejectInertDenials(ctx context.Context, plan aclPlan, rejected rejectedRules) error {
+	checked := map[string]error{}
+	for _, r := range sortedRules(plan.managed) {
+		if !r.denies() || !strings.HasPrefix(r.principal, "Group:") {
+			continue
+		}
+		inert, known := checked[r.principal]
+		if !known {
+			inert = acls.CheckDenials(ctx, l.targetClient, []string{r.principal})
+			checked[r.principal] = inert
+		}
+		switch {
+		case inert == nil:
+		case isTransient(inert):
+			return asPending("settings of the target", inert)
+		case l.options.AcceptOpenTarget:
+			l.notify("ACL %s: on the target, %v", r, inert)
+		default:
+			rejected[r] = fmt.Errorf("ACL %s: on the target, %w; replace it by ACLs for users%s", r, inert, acceptOpenTarget)
 		}
 	}
-	for _, r := range denials {
-		lines = append(lines, fmt.Sprintf("a copied ACL restricts no client unless the target sets %s: %s", config.GroupsClaim, r))
-	}
-	return lines
+	return nil
 }
 
 // uncopiedReason returns why the target does not get an ACL of the source as it is, or "" if it does.

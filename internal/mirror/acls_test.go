@@ -169,15 +169,24 @@ func TestCatchUpFailsIfTheTargetKeepsDenyingWrites(t *testing.T) {
 	})
 }
 
-func TestGroupDenialIsReportedIfTheTargetReadsNoGroups(t *testing.T) {
+func TestGroupDenialFailsIfTheTargetReadsNoGroups(t *testing.T) {
 	t.Parallel()
-	for claim, want := range map[string]bool{"": true, "groups": false} {
+	for _, test := range []struct {
+		claim            string
+		accepts, isFatal bool
+	}{{isFatal: true}, {accepts: true}, {claim: "groups"}} {
 		synctest.Test(t, func(t *testing.T) {
 			source := startAuthorizing(t, brokertest.Topic("orders", 1))
-			target := startAuthorizing(t, brokertest.Set("sasl.oauthbearer.groups.claim.name", claim))
-			source.grant(kadm.NewACLs().Deny("Group:guests").DenyHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Topics("orders"))
-			if notes := mirrorOnce(t, source, target, "orders"); strings.Contains(notes, "Group:guests") != want {
-				t.Errorf("with the claim %q: got the notes %q, want a warning: %t", claim, notes, want)
+			target := startAuthorizing(t, brokertest.Set("sasl.oauthbearer.groups.claim.name", test.claim))
+			target.acceptsOpen = test.accepts
+			source.grant(eveReads(kadm.ACLPatternLiteral).Topics("orders"),
+				kadm.NewACLs().Deny("Group:guests").DenyHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Topics("orders"))
+			link, _ := run(t, source, target, "orders")
+			if err := link.CatchUp(t.Context()); (err != nil) != test.isFatal || err != nil && !strings.Contains(err.Error(), "Group:guests") {
+				t.Errorf("%+v: the mirror returned %v", test, err)
+			}
+			if test.isFatal {
+				target.expectACLs("DENY Group:guests TOPIC LITERAL orders")
 			}
 		})
 	}

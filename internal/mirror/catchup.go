@@ -75,6 +75,7 @@ func (l *Link) catchUp(ctx context.Context) error {
 	}
 	l.mu.Lock()
 	topics, followed := l.topics, l.followed
+	l.checkpoints.keepNewest() // The end offsets that are listed next cover it.
 	l.mu.Unlock()
 	listed, err := follow.ListBounds(ctx, l.sourceClient, topics)
 	if err != nil {

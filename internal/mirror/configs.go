@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -62,8 +63,8 @@ func omissionReason(key, value string, replicas int) string {
 		return "it refers to nodes of the source"
 	case strings.HasPrefix(key, "remote.") || strings.HasPrefix(key, "local.retention."):
 		return "it configures tiered storage"
-	case key == config.DeletionProtection:
-		return "the mirror deletes records when its source does"
+	case key == config.DeletionProtection && !strings.EqualFold(value, "true"):
+		return "the mirror never removes a protection"
 	case key == "internal.segment.bytes":
 		return "it is meant for tests"
 	case key == "min.insync.replicas":
@@ -144,7 +145,7 @@ func (s topicSettings) changes() (changes []kadm.AlterConfig) {
 	want, _ := s.wanted()
 	for _, c := range s.target {
 		_, wanted := want[c.Key]
-		if !wanted && c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && !isMirrorKey(c.Key) && omissionReason(c.Key, *c.Value, s.replicas) == "" {
+		if !wanted && c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil && CopiesKey(c.Key) && omissionReason(c.Key, *c.Value, s.replicas) == "" {
 			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: c.Key})
 		}
 	}
@@ -178,6 +179,15 @@ func valueOf(settings []kadm.Config, key string) string {
 		}
 	}
 	return ""
+}
+
+func isProtected(settings []kadm.Config) bool {
+	return strings.EqualFold(valueOf(settings, config.DeletionProtection), "true")
+}
+
+// isBlockedByProtection reports whether a change of settings was rejected because the topic is protected.
+func isBlockedByProtection(err error, message string) bool {
+	return errors.Is(err, kerr.PolicyViolation) && strings.Contains(message, config.DeletionProtection)
 }
 
 func isCompacted(settings []kadm.Config) bool {

@@ -95,7 +95,7 @@ func (s *side) expectSetting(topic, key, want string) {
 func (s *side) expectPosition(group, topic string, want int64) {
 	s.t.Helper()
 	committed, err := s.admin.FetchOffsets(s.t.Context(), group)
-	if at, _ := committed.Lookup(topic, 0); err != nil || at.At != want {
+	if at, found := committed.Lookup(topic, 0); err != nil || !found || at.At != want {
 		s.t.Errorf("group %s: expected offset %d, got %d and the error %v", group, want, at.At, err)
 	}
 }

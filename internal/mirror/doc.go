@@ -31,6 +31,12 @@
 // stored have no topic IDs. The last copied record is compared instead, so a re-created topic goes
 // unnoticed if that record was deleted.
 //
+// # Group positions
+//
+// No position on the target is ahead of the output that the group may have written to any mirrored
+// topic (groups_output.go, switch_services.go). The end offsets that a position waits for can precede
+// the commit marker of its own transaction by a moment.
+//
 // # Rejected items
 //
 // An item that a cluster rejects is reported, and everything else is copied. While an ACL is

@@ -42,10 +42,12 @@ func positionKey(group string, p follow.Partition) string {
 
 // groupPosition holds a group's committed offsets for one partition on both clusters.
 type groupPosition struct {
-	group string
-	follow.Partition
-	source   int64
-	metadata string
+	positionID
+	source int64 // the offset committed on the source
+	// theirs is the source's position as far as it may be copied, and ours is the target's.
+	theirs, ours kadm.Offset
+	share        bool
+	metadata     string // to commit with want
 	// want is the source's offset translated to the target, and got is the offset committed on the
 	// target. Each is -1 if there is none.
 	want, got int64
@@ -71,6 +73,7 @@ type groupView struct {
 	failed         map[string]error
 	groups         map[string]groups.Group    // with only their IDs and types
 	source, target kadm.FetchOffsetsResponses // the positions in all topics
+	running        []string                   // the groups that have members at the source
 }
 
 // readPositions fetches the committed offsets of the selected groups in the given topics from both
@@ -103,7 +106,13 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 	theirs, ours := groups.Positions(ctx, l.sourceClient, typed), groups.Positions(ctx, l.targetClient, typed)
 	stall.Progress(ctx)
 	positions, failed := map[string][]groupPosition{}, map[string]error{}
+	stopped, starts := l.stopped.Load(), l.logStarts()
+	var running []string
 	for _, name := range names {
+		if listed[name].HasMembers() {
+			running = append(running, name)
+		}
+		isLimited := stopped != nil && stopped.limits(listed[name])
 		if err := theirs[name].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && listed[name].Group != "" {
 			failed[name] = fmt.Errorf("source: %w", err)
 		}
@@ -116,21 +125,31 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 				failed[name] = err
 				continue
 			}
-			p := groupPosition{group: name, Partition: follow.Partition{Topic: at.Topic, Index: at.Partition}, source: at.At, metadata: at.Metadata, want: -1, got: -1}
+			id := positionID{name, follow.Partition{Topic: at.Topic, Index: at.Partition}}
+			p := groupPosition{positionID: id, source: at.At, theirs: at.Offset, ours: has.Offset, share: byName[name].Type == groups.Share, got: -1}
 			if found {
 				p.got = has.At
 			}
-			if offset, ok := translate(p.Partition, at.At); ok {
-				p.want = offset
+			if isLimited {
+				p.theirs = stopped.positions.limit(p, starts)
 			}
-			if byName[name].Type == groups.Share {
-				l.compareFinished(&p, at.Offset, has.Offset, translate)
-			}
+			l.aim(&p, p.theirs, translate)
 			positions[name] = append(positions[name], p)
 		}
 	}
-	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed, groups: byName, source: theirs, target: ours}
+	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed, groups: byName, source: theirs, target: ours, running: running}
 	return v, errors.Join(ctx.Err(), l.markConsumed(ctx, positions), l.findDeleted(ctx, &v, selected, copied, theirs, ours))
+}
+
+// aim sets the position that the target should have, from one in the source's log.
+func (l *Link) aim(p *groupPosition, source kadm.Offset, translate translator) {
+	p.want, p.metadata = -1, source.Metadata
+	if offset, ok := translate(p.Partition, source.At); ok {
+		p.want = offset
+	}
+	if p.share {
+		l.compareFinished(p, source, translate)
+	}
 }
 
 func setOf(names []string) map[string]bool {
@@ -173,10 +192,14 @@ func (l *Link) markConsumed(ctx context.Context, positions map[string][]groupPos
 // syncGroups copies the positions and settings of the source's groups to the target's groups of the
 // same name. Groups with members on the target keep their positions. It never rewinds an offset
 // that a consumer committed there. failures has an error for each group that failed permanently.
-func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
+func (l *Link) syncGroups(ctx context.Context, round topicRound) (failures []error, err error) {
 	v, err := l.readPositions(ctx, l.Topics(), l.copier.Translate)
 	if err != nil {
 		return nil, err
+	}
+	behind, err := l.holdBack(ctx, v, round)
+	if err != nil {
+		failures = append(failures, fmt.Errorf("the offsets of all groups are held back: %w", err))
 	}
 	positions, failed := v.positions, v.failed
 	state, commits := map[string]any{}, map[string]kadm.Offsets{}
@@ -189,7 +212,7 @@ func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
 			if p.want < 0 || p.consumed {
 				continue
 			}
-			next := copiedPosition{Source: p.source, Target: p.want, Previous: -1, Share: v.groups[group].Type == groups.Share}
+			next := copiedPosition{Source: p.source, Target: p.want, Previous: -1, Share: p.share}
 			if p.got != p.want || p.outdated {
 				offsets.Add(kadm.Offset{Topic: p.Topic, Partition: p.Index, At: p.want, LeaderEpoch: -1, Metadata: p.metadata})
 				commits[group] = offsets
@@ -227,14 +250,21 @@ func (l *Link) syncGroups(ctx context.Context) (failures []error, err error) {
 	if err := l.syncGroupSettings(ctx, v); err != nil {
 		return nil, err
 	}
+	var pending error
 	for _, group := range slices.Sorted(maps.Keys(failed)) {
+		for topic := range commits[group] {
+			behind[topic] = true
+		}
 		if isTemporary(failed[group]) {
-			err = fmt.Errorf("%w: group %s: %w", errPending, group, failed[group])
+			pending = fmt.Errorf("%w: group %s: %w", errPending, group, failed[group])
 		} else {
 			failures = append(failures, fmt.Errorf("group %s is not copied: %w", group, failed[group]))
 		}
 	}
-	return failures, err
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.offsetsBehind = behind
+	return failures, pending
 }
 
 // GroupDifference describes a committed offset of a group that differs between the clusters. Want

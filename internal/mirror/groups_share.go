@@ -28,8 +28,8 @@ func (l *Link) copiedType(group string, partitions []follow.Partition) string {
 
 // compareFinished sets the finished records that a share group should have on the target. A target
 // with its own offsets gets none, because an approximate translation could cover waiting records.
-func (l *Link) compareFinished(p *groupPosition, source, target kadm.Offset, translate translator) {
-	theirs, ours := groups.Finished(source), groups.Finished(target)
+func (l *Link) compareFinished(p *groupPosition, source kadm.Offset, translate translator) {
+	theirs, ours := groups.Finished(source), groups.Finished(p.ours)
 	want := theirs.Within(0, 0)
 	if len(theirs) > 0 && l.sameOffsets {
 		copied, _ := translate(p.Partition, theirs[len(theirs)-1].Last+1)

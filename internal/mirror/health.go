@@ -42,6 +42,10 @@ type Report struct {
 	Once bool `json:"once,omitempty"`
 	// MirrorID is the ID of the target's topic, by which it is recognized after a promotion.
 	MirrorID string `json:"mirror_id,omitempty"`
+	// Selection is the key of the mirror's selection in HealthTopic.
+	Selection string `json:"selection,omitempty"`
+	// OffsetsBehind is set if the mirror has read group offsets in the topic that the target lacks.
+	OffsetsBehind bool `json:"offsets_behind,omitempty"`
 	// Skipped is set for a selected topic that has no mirror. The report has only Topic, At, Complete
 	// and Problem, and expires unless it is repeated.
 	Skipped bool `json:"skipped,omitempty"`
@@ -56,24 +60,28 @@ func (r Report) IsRunning(now time.Time) bool { return !r.Once && now.Sub(r.At) 
 // hasSource reports whether the report's mirror is running and reaches its source.
 func (r Report) hasSource(now time.Time) bool { return r.IsRunning(now) && r.SourceSeen.Equal(r.At) }
 
+// isCurrent reports whether the report still applies, given the mirror.source of each topic.
+func (r Report) isCurrent(sources map[string]string) bool {
+	if r.Topic == "" || r.Skipped {
+		return r.IsRunning(time.Now())
+	}
+	return r.Source == sources[r.Topic]
+}
+
 // ReadReports returns the reports on a cluster's mirror topics, sorted by topic, and those of
 // mirrors that currently can't start or that skip a topic. sources has the mirror.source of each
 // topic of interest.
-func ReadReports(ctx context.Context, client *kgo.Client, sources map[string]string) (reports []Report, err error) {
-	stored := store.New(client, HealthTopic)
+func ReadReports(ctx context.Context, client *kgo.Client, sources map[string]string) ([]Report, error) {
+	return readReports(ctx, store.New(client, HealthTopic), sources)
+}
+
+func readReports(ctx context.Context, stored *store.Store, sources map[string]string) (reports []Report, err error) {
 	if err := stored.Refresh(ctx); err != nil {
 		return nil, err
 	}
 	for _, key := range stored.Keys("") {
 		var r Report
-		if !stored.Get(key, &r) {
-			continue
-		}
-		isCurrent := r.Source == sources[r.Topic]
-		if r.Topic == "" || r.Skipped {
-			isCurrent = r.IsRunning(time.Now())
-		}
-		if isCurrent {
+		if stored.Get(key, &r) && r.isCurrent(sources) {
 			reports = append(reports, r)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -72,6 +73,8 @@ type Link struct {
 	store, reverse *store.Store
 	health         *store.Store  // HealthTopic
 	syncNow        chan struct{} // signals that the next round should start immediately
+	// stopped is set once this Link's switch is about to stop the source's producers.
+	stopped atomic.Pointer[stoppedGroups]
 
 	// Only the goroutine of Run accesses this field.
 
@@ -86,8 +89,11 @@ type Link struct {
 	skipped      map[string]error
 	uncopiedACLs []string
 	reports      []Report
-	denied       error // why the last round failed, if a permission or an API is missing
-	synced       int   // number of successful rounds
+	checkpoints  checkpoints
+	// offsetsBehind has the topics in which the last round held back or failed to commit a position.
+	offsetsBehind map[string]bool
+	denied        error // why the last round failed, if a permission or an API is missing
+	synced        int   // number of successful rounds
 	// failedItems names the missing topics, settings and groups that the last successful round could not copy, and
 	// failedACLs the ACLs.
 	failedItems, failedACLs error
@@ -269,7 +275,7 @@ func (l *Link) sync(ctx context.Context) error {
 	l.mu.Unlock()
 	released := l.releaseTarget(ctx, round.copied)
 	l.copier.Follow(round.copied)
-	failedGroups, groupsErr := l.syncGroups(ctx)
+	failedGroups, groupsErr := l.syncGroups(ctx, round)
 	rejectedACLs := rejectedRules{}
 	aclsErr := l.syncACLs(ctx, round.mirrored, rejectedACLs)
 	failed := append(round.failed, failedGroups...)

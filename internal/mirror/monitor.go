@@ -92,6 +92,9 @@ func (m *monitor) report(ctx context.Context) {
 	for _, r := range reports {
 		values[m.keyOf(r)] = r
 	}
+	if s := m.options.Selection; len(reports) > 0 {
+		values[s.key()] = s.lists
+	}
 	if err := m.health.Put(ctx, values); err != nil && ctx.Err() == nil {
 		_ = m.health.Cache(values) // Promoted topics are recognized by their last report.
 		m.notify("odradek doctor and mirror promote can't see the lag of this mirror: %v", err)
@@ -102,10 +105,12 @@ func (m *monitor) report(ctx context.Context) {
 // whose report must stay.
 func (m *monitor) keyOf(r Report) string {
 	if r.Skipped {
-		return "skipped/" + m.sourceID + "/" + r.Topic
+		return skippedKeyPrefix(m.sourceID) + r.Topic
 	}
 	return r.Topic
 }
+
+func skippedKeyPrefix(sourceID string) string { return "skipped/" + sourceID + "/" }
 
 // updateTopics finds the target's mirrors of the source. If it can't, the known ones stay.
 func (m *monitor) updateTopics(ctx context.Context) {
@@ -148,11 +153,16 @@ func (m *monitor) measure(ctx context.Context) (reports []Report) {
 	if len(names) > 0 {
 		m.health.Replicas = 1
 	}
+	m.mu.Lock()
+	offsetsBehind := m.offsetsBehind
+	m.mu.Unlock()
+	selection := m.options.Selection.key()
 	var failure error
 	for _, name := range names {
 		m.health.Replicas = max(m.health.Replicas, cmp.Or(target.metadata.Topics[name].Partitions.NumReplicas(), math.MaxInt))
 		t := m.watched[name]
 		t.At, t.Once, t.Problem = now, m.once, ""
+		t.Selection, t.OffsetsBehind = selection, offsetsBehind[name]
 		theirs, sourceErr := source.of("source", name)
 		ours, targetErr := target.of("target", name)
 		if topic, exists := target.metadata.Topics[name]; exists {

@@ -43,7 +43,7 @@ func TestOnlyARunningSourceCountsAsAhead(t *testing.T) {
 				target.check(nil, err)
 				expect := func(want map[string]int64) {
 					t.Helper()
-					if got := mirror.SourcesAhead(t.Context(), target.client, sources, func(string) bool { return responds }, kgo.Dialer(dial)); !maps.Equal(got, want) {
+					if got, _ := mirror.SourcesAhead(t.Context(), target.client, selection(t, ".*"), sources, func(string) bool { return responds }, kgo.Dialer(dial)); !maps.Equal(got, want) {
 						t.Errorf("the sources are ahead by %v, want %v", got, want)
 					}
 				}

@@ -17,6 +17,7 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/config"
 	"odradek/internal/mirror/stall"
+	"odradek/internal/mirror/store"
 )
 
 // Mirrors returns the selected mirror topics of a cluster by name, each with its source.
@@ -32,17 +33,31 @@ func Mirrors(ctx context.Context, client *kgo.Client, s Selection) (map[string]s
 	return mirrors, err
 }
 
-// Promotable is like Mirrors, but includes the topics whose promotion is incomplete, with an empty
-// source.
+// Promotable is like Mirrors, but includes, with an empty source, the topics whose promotion is
+// incomplete, and those that a mirror's report shows to have been promoted.
 func Promotable(ctx context.Context, client *kgo.Client, s Selection) (map[string]string, error) {
 	settings, err := selectedSettings(ctx, client, s)
-	topics := map[string]string{}
+	topics, reported := map[string]string{}, sync.OnceValue(func() map[string]bool { return reportedTopics(ctx, client) })
 	for _, topic := range settings {
-		if source := valueOf(topic.Configs, config.MirrorSource); source != "" || valueOf(topic.Configs, config.MirrorPaused) == "true" {
+		if source := valueOf(topic.Configs, config.MirrorSource); source != "" || valueOf(topic.Configs, config.MirrorPaused) == "true" || reported()[topic.Name] {
 			topics[topic.Name] = source
 		}
 	}
 	return topics, err
+}
+
+// reportedTopics returns the topics that are or were mirrors, as far as their reports can be read.
+func reportedTopics(ctx context.Context, client *kgo.Client) map[string]bool {
+	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
+	defer cancel()
+	health, reported := store.New(client, HealthTopic), map[string]bool{}
+	_ = health.Refresh(ctx) // A failure must not hold up a failover.
+	topics, _ := kadm.NewClient(client).ListTopics(ctx)
+	for name, topic := range topics {
+		var last Report
+		reported[name] = health.Get(name, &last) && last.MirrorID == topic.ID.String()
+	}
+	return reported
 }
 
 func selectedSettings(ctx context.Context, client *kgo.Client, s Selection) (describedSettings, error) {

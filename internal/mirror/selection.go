@@ -23,6 +23,14 @@ type Selection struct {
 	namedGroups []string
 	// topicEntries are the entries of the list of topics.
 	topicEntries []string
+	lists        selectionLists
+}
+
+// selectionLists are the arguments of NewSelection.
+type selectionLists struct {
+	Topics  string `json:"topics"`
+	Exclude string `json:"exclude"`
+	Groups  string `json:"groups"`
 }
 
 // NewSelection parses the lists. An empty list matches nothing.
@@ -40,7 +48,7 @@ func NewSelection(topics, exclude, groupList string) (s Selection, err error) {
 			s.namedGroups = append(s.namedGroups, name)
 		}
 	}
-	s.topicEntries = strings.Split(topics, ",")
+	s.topicEntries, s.lists = strings.Split(topics, ","), selectionLists{topics, exclude, groupList}
 	return s, nil
 }
 

@@ -7,6 +7,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"odradek/broker/config"
 	"odradek/internal/admin/topicinfo"
 )
 
@@ -72,6 +75,9 @@ func (l *Link) readSettings(ctx context.Context, topics []string) (map[string]to
 		target, targetErr := ours.of(topic)
 		if err := cmp.Or(sourceErr, targetErr); err != nil {
 			return nil, fmt.Errorf("topic %s: %w", topic, err)
+		}
+		if l.sameOffsets && valueOf(target, config.DeletionProtection) == "" { // odradek describes it only if it is set
+			target = append(target, kadm.Config{Key: config.DeletionProtection, Value: new("false")})
 		}
 		all[topic] = topicSettings{source: source, target: target, replicas: mirrors[topic].Partitions.NumReplicas()}
 	}

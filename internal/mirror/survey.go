@@ -50,6 +50,12 @@ func (t *TopicState) Behind() (offsets int64, lag time.Duration) {
 	return offsets, lag
 }
 
+// HoldsOffsets reports whether the topic keeps the offsets of groups from being copied for long.
+func (t *TopicState) HoldsOffsets() bool {
+	behind, lag := t.Behind()
+	return behind > 0 && (t.State == statePaused || lag >= heldQuiet && (t.State == stateMirror || t.State == stateCopied))
+}
+
 // surveyWait limits the wait for the records whose timestamps determine the lag.
 const surveyWait = 5 * time.Second
 

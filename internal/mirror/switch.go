@@ -211,6 +211,9 @@ func (s *Switch) stop(ctx context.Context) error {
 	if err := s.timeout.retry(ctx, s.refreshSaved); err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
+	if err := s.notePositions(ctx); err != nil {
+		return err
+	}
 	s.entry.Switch = strconv.FormatUint(rand.Uint64(), 36)
 	if err := s.record(ctx, stopping, s.entry.Topics); err != nil {
 		return err

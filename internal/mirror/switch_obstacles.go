@@ -76,6 +76,15 @@ func (l *Link) rejectedSettings(ctx context.Context, topics []string) (problems 
 		}
 		stall.Progress(ctx)
 		for _, r := range responses {
+			if isBlockedByProtection(r.Err, r.ErrMessage) {
+				source, err := describeSettings(ctx, l.sourceClient, []string{topic})
+				if err != nil {
+					return problems, fmt.Errorf("source: %w", err)
+				}
+				if isProtected(source[topic].Configs) {
+					continue // updateSettings lifts the protection for the change
+				}
+			}
 			if rejectsSetting(r.Err) {
 				problems = append(problems, fmt.Sprintf("the target rejects %s of topic %s (%v): %s",
 					strings.Join(texts[topic], ", "), topic, withMessage(r.Err, r.ErrMessage), RejectedSettingRemedy))

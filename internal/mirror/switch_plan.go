@@ -179,7 +179,7 @@ func summarize[T any](items []T) string {
 // inspect reads the selected topics of both clusters.
 func (s *Switch) inspect(ctx context.Context, v *survey) (err error) {
 	l := s.link
-	if v.source, err = describeTopics(ctx, l.sourceClient, l.options.Selection.Topic, config.MirrorSource); err != nil {
+	if v.source, err = describeTopics(ctx, l.sourceClient, l.options.Selection.Topic, config.MirrorSource, config.DeletionProtection); err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
 	if _, selected := v.source[schemasTopic]; !selected {
@@ -255,6 +255,9 @@ func (s *Switch) planTopics(ctx context.Context, v *survey) error {
 			moved.Previous = "" // the fence of a switch that has no journal
 		}
 		s.Topics, s.entry.Topics = append(s.Topics, name), append(s.entry.Topics, moved)
+		if isProtected(source.configs) && !s.link.sameOffsets {
+			s.notef("topic %s can be deleted on the target, which has no %s: restrict Delete there with ACLs", name, config.DeletionProtection)
+		}
 		_, exists := v.target[name]
 		if exists && s.link.sameOffsets && (target.mirrorSource()+moved.Previous == "" || target.mirrorSource() == replacingSchemas) {
 			unused, err := s.link.isUnusedSchemas(ctx, name)

@@ -405,6 +405,15 @@ func (l *Link) updateSettings(ctx context.Context, topic string, settings topicS
 		if err == nil {
 			l.reportReplaced(topic, settings.target, changes)
 		}
+		// To shorten the retention of a protected topic, the source has lifted its protection too.
+		if isBlockedByProtection(err, message) && isProtected(settings.source) && sent[config.DeletionProtection] == "" {
+			if err := alter(ctx, l.targetClient, []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: config.DeletionProtection}}, []string{topic}); err != nil {
+				return errors.Join(failed, err)
+			}
+			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: config.DeletionProtection, Value: new("true")})
+			settings.target = slices.DeleteFunc(slices.Clone(settings.target), func(c kadm.Config) bool { return c.Key == config.DeletionProtection })
+			continue
+		}
 		if !l.noteRejected(topic, err, message, sent) {
 			return errors.Join(failed, withMessage(err, message))
 		}

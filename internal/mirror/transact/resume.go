@@ -14,7 +14,7 @@ import (
 )
 
 // ErrOccupied means that a target's partition has records that are not the source's.
-var ErrOccupied = errors.New("the target's partition has other records than the source")
+var ErrOccupied = errors.New("the target's partition has other records than the source (save any that are needed and delete that topic, so that it is copied again, or leave it out with --exclude)")
 
 // adoptWindow is how many of the target's last offsets are compared with a compacted source.
 const adoptWindow = 1000

@@ -303,8 +303,12 @@ func mirrorStatusCommand() *cobra.Command {
 func printMirrorStatus(out io.Writer, topics []mirror.TopicState) error {
 	table := cmdutil.NewTable(out, "TOPIC", "PARTITIONS", "STATE", "BEHIND", "LAG", "GAPS")
 	var gaps []mirror.Gap
+	var awaited []string
 	for _, t := range topics {
 		behind, lag := t.Behind()
+		if t.HoldsOffsets() {
+			awaited = append(awaited, t.Topic)
+		}
 		skipped := humanize.Comma(mirror.SkippedOffsets(t.Gaps))
 		if t.GapsIncomplete {
 			skipped = "unknown"
@@ -320,7 +324,11 @@ func printMirrorStatus(out io.Writer, topics []mirror.TopicState) error {
 			return err
 		}
 	}
-	return nil
+	if len(awaited) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(out, "the offsets of all groups are held back until these topics catch up: %s\n", strings.Join(awaited, ", "))
+	return err
 }
 
 // withMirrors connects to the target and calls do with the topics that list selects, and their sources.
@@ -365,9 +373,10 @@ func (o *mirrorOptions) withMirrors(
 func mirrorPauseCommand(paused bool) *cobra.Command {
 	var o mirrorOptions
 	command := &cobra.Command{Use: "pause", Short: "Stop copying to mirrors until they are resumed", Example: "  odradek mirror pause --to localhost:9092 --topics orders", Args: cmdutil.NoArgs}
+	command.Long = "Stops copying to mirrors until they are resumed. While a paused mirror lacks records, the offsets of all groups are held back, because it may be their output."
 	done := "paused"
 	if !paused {
-		done = "resumed"
+		done, command.Long = "resumed", ""
 		command.Use, command.Short, command.Example = "resume", "Resume copying to paused mirrors", "  odradek mirror resume --to localhost:9092"
 	}
 	o.addFlags(command, false)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/broker/base/quote"
 	"odradek/broker/protocol/permission"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/remote"
@@ -31,12 +32,13 @@ func mirrorPromoteCommand() *cobra.Command {
 	}
 	o.addFlags(command, false)
 	o.dryRun.AddFlag(command.Flags())
-	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "promote without checking whether a running source has records that the mirrors lack")
+	command.Flags().BoolVar(&acceptLoss, "accept-loss", false, "promote without checking whether a running source has records, topics or group offsets that the target lacks")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		return o.withMirrors(command, "promoted", mirror.Promotable, func(client *kgo.Client, sources map[string]string) error {
 			topics := slices.Sorted(maps.Keys(sources))
 			maps.DeleteFunc(sources, func(_, source string) bool { return source == "" }) // these accept producers already
 			var ahead map[string]int64
+			var uncopied []string
 			if !acceptLoss && len(sources) > 0 {
 				// Any other failure must not hold up a failover. It leads to checkAhead's warning.
 				err := permission.Require(command.Context(), client, permission.OnTopic(mirror.HealthTopic, permission.Read)...)
@@ -44,9 +46,10 @@ func mirrorPromoteCommand() *cobra.Command {
 					return fmt.Errorf("nothing was promoted, because the source can't be checked: %w; to skip the check, use --accept-loss", err)
 				}
 				fmt.Fprintln(command.ErrOrStderr(), "odradek: checking whether the source is running and ahead")
-				ahead = mirror.SourcesAhead(command.Context(), client, sources, remote.IsSecured)
+				selection, _ := o.selection() // withMirrors has checked the error
+				ahead, uncopied = mirror.SourcesAhead(command.Context(), client, selection, sources, remote.IsSecured)
 			}
-			if err := checkAhead(command.ErrOrStderr(), slices.Sorted(maps.Keys(sources)), ahead); err != nil {
+			if err := checkAhead(command.ErrOrStderr(), slices.Sorted(maps.Keys(sources)), ahead, uncopied); err != nil {
 				return err
 			}
 			if o.dryRun.Enabled {
@@ -58,8 +61,9 @@ func mirrorPromoteCommand() *cobra.Command {
 	return command
 }
 
-// checkAhead fails if the source of a topic is or may be ahead, and warns of those that ahead lacks.
-func checkAhead(stderr io.Writer, topics []string, ahead map[string]int64) error {
+// checkAhead fails if the source of a topic is or may be ahead, or if anything else is uncopied. It warns
+// of the topics that ahead lacks.
+func checkAhead(stderr io.Writer, topics []string, ahead map[string]int64, uncopied []string) error {
 	var behind, uncompared, unknown []string
 	for _, topic := range topics {
 		if offsets, known := ahead[topic]; !known {
@@ -73,6 +77,10 @@ func checkAhead(stderr io.Writer, topics []string, ahead map[string]int64) error
 	if len(behind) > 0 {
 		return fmt.Errorf("nothing was promoted, because the source is running and has offsets that these mirrors lack: %s; "+
 			"odradek mirror switch copies them first; to promote without them, use --accept-loss", strings.Join(behind, ", "))
+	}
+	if len(uncopied) > 0 {
+		return fmt.Errorf("nothing was promoted, because the source is running and has what the target lacks: %s; "+
+			"odradek mirror switch copies that first; to promote without it, use --accept-loss", quote.Line(strings.Join(uncopied, ", ")))
 	}
 	if len(uncompared) > 0 {
 		return fmt.Errorf("nothing was promoted, because a broker of the source is running, but its offsets can't be compared without a running mirror or with an unavailable partition: %s; "+

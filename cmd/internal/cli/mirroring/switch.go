@@ -140,7 +140,7 @@ func (o *switchOptions) executeSwitch(command *cobra.Command, s *mirror.Switch) 
 	}
 	fmt.Fprintf(out, "The target has taken over %d topics; %s records were compared.\n", len(result.Topics), humanize.Comma(result.Records))
 	if len(result.Consuming) > 0 {
-		fmt.Fprintf(out, "These groups still have members at the source; at the target, they will resume from the offsets that were just copied: %s\n", strings.Join(result.Consuming, ", "))
+		fmt.Fprintf(out, "These groups still have members at the source; at the target, they will resume from their offsets before producers were stopped: %s\n", strings.Join(result.Consuming, ", "))
 	}
 	return nil
 }

@@ -1,0 +1,170 @@
+package mirror_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/base/testutil"
+	"odradek/broker/brokertest"
+	"odradek/internal/mirror"
+)
+
+// startService returns a migration whose group billing has turned 2 of 10 orders into invoices.
+func startService(t *testing.T, startTarget starter) migration {
+	m := migration{t, startSide(t, brokertest.Topic("orders", 1), brokertest.Topic("invoices", 1)), startTarget(t)}
+	m.source.appendValues("orders", "order", 10)
+	m.source.appendValues("invoices", "invoice", 2)
+	m.source.commitOffset("billing", "orders", 2)
+	m.copyOnce()
+	return m
+}
+
+func TestPositionsWaitForOutput(t *testing.T) {
+	t.Parallel()
+	for name, stall := range map[string]func(*side) (resume func()){
+		"paused": func(s *side) func() {
+			s.check(nil, mirror.Pause(s.t.Context(), s.client, true, "invoices"))
+			return func() { s.check(nil, mirror.Pause(s.t.Context(), s.client, false, "invoices")) }
+		},
+		"slow": func(s *side) func() {
+			until := time.Now().Add(40 * time.Second)
+			s.Inject(brokertest.Fault{Key: kmsg.Produce, Delay: 40 * time.Second, Match: func(r kmsg.Request) bool {
+				first := r.(*kmsg.ProduceRequest).Topics[0].Partitions[0]
+				return first.UnknownTags.Len() > 0 && len(first.Records) > 0 && time.Now().Before(until)
+			}})
+			return func() {}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := startService(t, startSide)
+				resume := stall(m.target)
+				m.source.appendValues("invoices", "invoice", 5)
+				m.source.commitOffset("billing", "orders", 7)
+				m.source.commitOffset("new", "orders", 7)
+				run(t, m.source, m.target, ".*")
+				time.Sleep(7 * time.Second)
+				m.target.expectPosition("billing", "orders", 2)
+				m.target.expectPosition("new", "orders", 0)
+
+				m.source.commitOffset("billing", "orders", 1) // A rewind does not wait.
+				time.Sleep(7 * time.Second)
+				m.target.expectPosition("billing", "orders", 1)
+
+				resume()
+				time.Sleep(2 * time.Minute)
+				m.target.expectPosition("new", "orders", 7)
+			})
+		})
+	}
+}
+
+func TestPausedTopicWithoutNewRecordsHoldsNoPositionBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startService(t, startSide)
+		testutil.Must(t, mirror.Pause(t.Context(), m.target.client, true, "invoices"))
+		m.source.commitOffset("billing", "orders", 7)
+		run(t, m.source, m.target, ".*")
+		time.Sleep(20 * time.Second)
+		m.target.expectPosition("billing", "orders", 7)
+	})
+}
+
+func TestSwitchCopiesNoCommitWhoseOutputItRejects(t *testing.T) {
+	for name, source := range map[string]features{"from odradek": {}, "from Kafka": {kafka: true}} {
+		t.Run(name, func(t *testing.T) {
+			inMigration(t, source, features{}, func(t *testing.T, m migration) {
+				ctx := t.Context()
+				m.source.appendValues("orders", "order", 10)
+				service := m.source.connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+				defer service.Close()
+				testutil.Must(t, service.PollFetches(ctx).Err())
+				commit := func(next int64) {
+					testutil.Must(t, service.CommitRecords(ctx, &kgo.Record{Topic: "orders", Offset: next - 1, LeaderEpoch: -1}))
+				}
+				commit(2)
+				run(t, m.source, m.target, ".*")
+				_, err := m.execute(mirror.SwitchOptions{}, func(step int) {
+					if step != 3 {
+						return
+					}
+					commit(7)
+					service.LeaveGroup() // as a service does that exits after an error
+					m.source.commitOffset("idle", "orders", 7)
+					time.Sleep(20 * time.Second)
+					m.target.expectPosition("billing", "orders", 2)
+				})
+				testutil.Must(t, err)
+				time.Sleep(20 * time.Second)
+				m.target.expectPosition("billing", "orders", 2)
+				m.target.expectPosition("idle", "orders", 7)
+			})
+		})
+	}
+}
+
+func TestPromotionFindsUncopiedTopicsAndOffsets(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, m := t.Context(), startService(t, startSide)
+		link, kill := run(t, m.source, m.target, "orders,refunds?")
+		testutil.Must(t, link.CatchUp(ctx))
+		link.ReportOnce(ctx)
+		kill()
+		sources, err := mirror.Mirrors(ctx, m.target.client, selection(t, "orders"))
+		testutil.Must(t, err)
+		expect := func(promoted, want string) {
+			t.Helper()
+			_, got := mirror.SourcesAhead(ctx, m.target.client, selection(t, promoted), sources, func(string) bool { return false }, kgo.Dialer(m.source.Dial))
+			if strings.Join(got, "; ") != want {
+				t.Errorf("promoting %s: got the uncopied items %q, want %q", promoted, got, want)
+			}
+		}
+		testutil.Must(t, m.source.CreateTopic("unselected", 1))
+		expect(".*", "")
+		testutil.Must(t, m.source.CreateTopic("refunds", 1))
+		expect(".*", "topic refunds")
+		expect("orders", "")
+		for _, offset := range []int64{1, 3} {
+			m.source.commitOffset("billing", "orders", offset)
+			expect("orders", "the offsets of group billing")
+		}
+
+		testutil.Must(t, mirror.Promote(ctx, m.target.client, "orders"))
+		if got, err := mirror.Promotable(ctx, m.target.client, selection(t, "orders")); err != nil || len(got) != 1 {
+			t.Errorf("got the promotable topics %v and error %v, want orders, so that the command can be repeated", got, err)
+		}
+	})
+}
+
+func TestDeletionProtectionIsCopied(t *testing.T) {
+	const key = "deletion.protection.enable"
+	inMigration(t, features{}, features{}, func(t *testing.T, m migration) {
+		m.source.setConfig("orders", key, "true")
+		m.copyOnce()
+		m.target.expectSetting("orders", key, "true")
+
+		m.source.setConfig("orders", key, "false")
+		m.copyOnce()
+		m.target.expectSetting("orders", key, "true")
+		m.source.setConfig("orders", "retention.ms", "3600000")
+		m.source.trimBefore("orders", 1)
+		m.source.setConfig("orders", key, "true")
+		m.wantSwitched("orders")
+		m.target.expectSetting("orders", key, "true")
+		m.target.expectSetting("orders", "retention.ms", "3600000")
+		starts, err := m.target.admin.ListStartOffsets(t.Context(), "orders")
+		if at, _ := starts.Lookup("orders", 0); err != nil || at.Offset != 1 {
+			t.Errorf("the target starts at %+v with error %v, want offset 1", at, err)
+		}
+
+		m.reversed().wantSwitched("orders")
+		m.source.expectSetting("orders", key, "true")
+	})
+}
