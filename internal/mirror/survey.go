@@ -53,7 +53,8 @@ func (t *TopicState) Behind() (offsets int64, lag time.Duration) {
 // HoldsOffsets reports whether the topic keeps the offsets of groups from being copied for long.
 func (t *TopicState) HoldsOffsets() bool {
 	behind, lag := t.Behind()
-	return behind > 0 && (t.State == statePaused || lag >= heldQuiet && (t.State == stateMirror || t.State == stateCopied))
+	isLong := lag >= heldQuiet || lag == 0 // or the source is too slow to report it
+	return behind > 0 && (t.State == statePaused || isLong && (t.State == stateMirror || t.State == stateCopied))
 }
 
 // surveyWait limits the wait for the records whose timestamps determine the lag.
