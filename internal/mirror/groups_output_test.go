@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -89,6 +90,13 @@ func TestSwitchCopiesNoCommitWhoseOutputItRejects(t *testing.T) {
 					testutil.Must(t, service.CommitRecords(ctx, &kgo.Record{Topic: "orders", Offset: next - 1, LeaderEpoch: -1}))
 				}
 				commit(2)
+				// The switch would rewind such a commit, unless it arrived just before the promotion.
+				m.target.Inject(brokertest.Fault{Key: kmsg.OffsetCommit, Error: kerr.InvalidRequest, Match: func(r kmsg.Request) bool {
+					if request := r.(*kmsg.OffsetCommitRequest); request.Group == "billing" && request.Topics[0].Partitions[0].Offset > 2 {
+						t.Error("a mirror copied a commit that the source accepted during the switch")
+					}
+					return false
+				}})
 				run(t, m.source, m.target, ".*")
 				_, err := m.execute(mirror.SwitchOptions{}, func(step int) {
 					if step != 3 {
@@ -98,7 +106,6 @@ func TestSwitchCopiesNoCommitWhoseOutputItRejects(t *testing.T) {
 					service.LeaveGroup() // as a service does that exits after an error
 					m.source.commitOffset("idle", "orders", 7)
 					time.Sleep(20 * time.Second)
-					m.target.expectPosition("billing", "orders", 2)
 				})
 				testutil.Must(t, err)
 				time.Sleep(20 * time.Second)
