@@ -124,6 +124,9 @@ func TestRotatedPasswordLogsInOnlyDuringTheGrace(t *testing.T) {
 		}
 		setPassword(s.ctx, t, s.admin, "bob", kadm.ScramSha256, "chosen")
 		time.Sleep(sasl.PasswordGrace - time.Minute)
+		if _, stored := s.brokers[1].controller.Image().FormerCredential(metadata.ScramUser{Name: "ann", Mechanism: int8(kadm.ScramSha256)}); !stored {
+			t.Error("the old credential is not in the metadata, so a node that restarts would reject it")
+		}
 		logIn := func(user string) *kgo.Broker {
 			return s.client(kgo.SeedBrokers("node1:9094"), kgo.SASL(oldScram(user))).SeedBrokers()[0]
 		}

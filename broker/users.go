@@ -20,8 +20,7 @@ var scramNumbers = map[string]int8{sasl.ScramSHA256: metadata.ScramSHA256, sasl.
 
 // users looks up SCRAM credentials.
 type users struct {
-	image  atomic.Pointer[metadata.Image] // the latest image
-	former atomic.Pointer[formerAccounts]
+	image atomic.Pointer[metadata.Image] // the latest image
 	// initial holds the users with which a new cluster is bootstrapped.
 	initial map[metadata.ScramUser]metadata.ScramCredential
 	secret  string // signs delegation tokens; "" if they are disabled
@@ -30,7 +29,6 @@ type users struct {
 func newUsers(initial []config.User, secret string) (*users, error) {
 	u := &users{secret: secret, initial: map[metadata.ScramUser]metadata.ScramCredential{}}
 	u.image.Store(metadata.NewImage())
-	u.former.Store(&formerAccounts{})
 	for _, each := range initial {
 		mechanism := scramNumbers[each.Mechanism]
 		credential, err := hashPassword(mechanism, each.Password, each.Iterations)
@@ -41,6 +39,8 @@ func newUsers(initial []config.User, secret string) (*users, error) {
 	}
 	return u, nil
 }
+
+func (u *users) apply(img *metadata.Image, _ *metadata.Delta) { u.image.Store(img) }
 
 // warnIfInitialUsersIgnored explains why logins fail in a cluster that was secured after its first
 // start. img must be up to date.
@@ -60,14 +60,14 @@ func (u *users) accounts(mechanism int8) sasl.Accounts {
 		if isToken {
 			return u.token(mechanism, name)
 		}
-		user := metadata.ScramUser{Name: name, Mechanism: mechanism}
-		c := u.image.Load().Credential(user)
+		img, user := u.image.Load(), metadata.ScramUser{Name: name, Mechanism: mechanism}
+		c := img.Credential(user)
 		if c == nil {
 			return sasl.Account{}, false
 		}
 		account := sasl.Account{Credential: sasl.Credential(*c), Identity: sasl.Identity{User: name}}
-		if former, rotated := (*u.former.Load())[user]; rotated && time.Now().Before(former.Identity.Expires) {
-			account.Former = &former
+		if former, rotated := img.FormerCredential(user); rotated && c.SharesSalt(&former.ScramCredential) && time.Now().UnixMilli() < former.ExpiresMs {
+			account.Former = &sasl.Account{Credential: sasl.Credential(former.ScramCredential), Identity: sasl.Identity{User: name, Expires: time.UnixMilli(former.ExpiresMs)}}
 		}
 		return account, true
 	}

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -47,17 +48,35 @@ func (p *Plan) AlterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 	deleted := map[string]bool{} // by principal
 	for _, each := range req.Deletions {
 		if decided[each.Name] == nil {
-			p.add(&metadata.ScramRecord{User: metadata.ScramUser{Name: each.Name, Mechanism: each.Mechanism}, Remove: true})
+			p.setCredential(metadata.ScramUser{Name: each.Name, Mechanism: each.Mechanism}, nil)
 			deleted["User:"+each.Name] = !p.Image().HasUser(each.Name)
 		}
 	}
 	p.dropTokensOf(deleted)
 	for _, each := range req.Upsertions {
 		if decided[each.Name] == nil {
-			p.add(&metadata.ScramRecord{User: metadata.ScramUser{Name: each.Name, Mechanism: each.Mechanism}, Credential: credentialOf(&each)})
+			p.setCredential(metadata.ScramUser{Name: each.Name, Mechanism: each.Mechanism}, new(credentialOf(&each)))
 		}
 	}
 	return resp
+}
+
+// setCredential replaces a user's credential, or removes it if next is nil. In a rotation, the old one
+// stays valid for a while (see metadata.FormerCredential).
+func (p *Plan) setCredential(user metadata.ScramUser, next *metadata.ScramCredential) {
+	old := p.Image().Credential(user)
+	_, hasFormer := p.Image().FormerCredential(user)
+	switch rotates := old.SharesSalt(next); {
+	case rotates && !bytes.Equal(old.StoredKey, next.StoredKey):
+		p.add(metadata.FormerCredentialRecord(user, &metadata.FormerCredential{ScramCredential: *old, ExpiresMs: p.settings.Now.Add(sasl.PasswordGrace).UnixMilli()}))
+	case !rotates && hasFormer:
+		p.add(metadata.FormerCredentialRecord(user, nil))
+	}
+	if next == nil {
+		p.add(&metadata.ScramRecord{User: user, Remove: true})
+	} else {
+		p.add(&metadata.ScramRecord{User: user, Credential: *next})
+	}
 }
 
 // dropTokensOf removes the delegation tokens with which deleted users could still log in.
