@@ -12,6 +12,9 @@ import (
 const (
 	// PinnedTopic is true for a topic whose replicas the balancer must not move.
 	PinnedTopic = "internal.placement.pinned"
+	// LoweredMinISR is true for a topic whose min.insync.replicas the controller has set, because the topic
+	// has two replicas.
+	LoweredMinISR = "internal.min.insync.lowered"
 	// PinnedNodes, set for all brokers, lists the nodes that the balancer must leave as they are.
 	PinnedNodes = "internal.placement.pinned.nodes"
 	// MaintenanceNodes, set for all brokers, lists the nodes that lead only if no other node can.
@@ -32,6 +35,8 @@ const throttleUndoDoc = "Replication throttles that a command has set here, and 
 var topicNoteKeys = []Key{
 	{Name: PinnedTopic, Type: Boolean, Default: "false", Importance: Low, Dynamic: true, Internal: true,
 		Doc: "Keeps the balancer from moving the topic's replicas. A manual assignment or reassignment sets it."},
+	{Name: LoweredMinISR, Type: Boolean, Default: "false", Importance: Low, Dynamic: true, Internal: true,
+		Doc: "Marks a min.insync.replicas of 1 that the controller has set for a topic of two replicas, and removes if it gets more."},
 	{Name: ThrottleUndo, Type: String, Null: true, Importance: Low, Dynamic: true, Internal: true, Doc: throttleUndoDoc},
 }
 
@@ -50,7 +55,7 @@ var brokerNoteKeys = []Key{
 }
 
 // Notes lists the names of all notes.
-var Notes = []string{PinnedTopic, PinnedNodes, MaintenanceNodes, ThrottleUndo, BackupSeries, RestoreSource, RestoreRunning}
+var Notes = []string{PinnedTopic, LoweredMinISR, PinnedNodes, MaintenanceNodes, ThrottleUndo, BackupSeries, RestoreSource, RestoreRunning}
 
 // DescribeNotes describes the notes that are requested in names. set holds the resource's settings.
 // A note that is not set is described with a null value, so that the client can tell that this node

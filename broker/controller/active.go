@@ -37,8 +37,8 @@ const (
 	reprobeInterval = 500 * time.Millisecond
 	// proposalRetry is the backoff after a proposal that Raft failed to commit.
 	proposalRetry = 50 * time.Millisecond
-	// scanInterval is the least time between two scans for expired deleted topics, and for leaders in
-	// maintenance.
+	// scanInterval is the least time between two scans of all topics: for deleted ones that have expired,
+	// for leaders in maintenance, and for topics of two replicas.
 	scanInterval = time.Second
 )
 
@@ -317,6 +317,7 @@ func (a *active) decideAfterRequests(plan *decide.Plan, leaderless []partitionKe
 		a.scannedAt = now
 		a.guard(plan, plan.ExpireKeptTopics)
 		a.guard(plan, plan.Vacate)
+		a.guard(plan, plan.FitMinISRs)
 	}
 	if now.Sub(a.tokensChecked) > a.c.cfg.TokenCheckInterval {
 		a.guard(plan, func() { plan.DropExpiredTokens(now) })

@@ -12,7 +12,7 @@ const (
 	// TwoInSync is present until the cluster's min.insync.replicas has been raised to SafeMinISR, or
 	// an operator has chosen a value.
 	TwoInSync ReplicationDefault = "min.insync.replicas"
-	// OneOfTwo gives min.insync.replicas=1 to a new topic for which a client has chosen two replicas. It
+	// OneOfTwo gives min.insync.replicas=1 to the topics for which a user has chosen two replicas. It
 	// is present until an operator chooses a minimum for the cluster.
 	OneOfTwo ReplicationDefault = "min.insync.replicas.of.two"
 )

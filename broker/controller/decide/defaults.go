@@ -56,10 +56,44 @@ func (p *Plan) RaiseMinISR() {
 	}
 }
 
-// needsOwnMinISR reports whether a new topic gets min.insync.replicas=1. With the cluster's default, it
-// would reject writes whenever one of its two brokers is down.
-func needsOwnMinISR(image *metadata.Image, replicas int, configs map[string]string) bool {
-	return replicas == metadata.SafeMinISR && configs[minISRKey]+configs[config.ReplicationGoal] == "" && image.HasDefault(metadata.OneOfTwo)
+// lowerMinISR gives min.insync.replicas=1 to the configs of a topic with two replicas, and reports whether
+// it did. With the cluster's default, the topic would reject writes whenever one of its brokers is down.
+func lowerMinISR(image *metadata.Image, configs map[string]string) bool {
+	lowers := configs[minISRKey]+configs[config.ReplicationGoal] == "" && image.HasDefault(metadata.OneOfTwo)
+	if lowers {
+		configs[minISRKey], configs[config.LoweredMinISR] = "1", "true"
+	}
+	return lowers
+}
+
+// FitMinISRs keeps lowerMinISR's setting in step with reassignments and with tools that reset settings.
+func (p *Plan) FitMinISRs() {
+	if !p.Image().HasDefault(metadata.OneOfTwo) {
+		return
+	}
+	for topic := range p.Image().AllTopics() {
+		all := func(holds func(*metadata.Partition) bool) bool {
+			return !slices.ContainsFunc(topic.Partitions, func(partition *metadata.Partition) bool { return !holds(partition) })
+		}
+		own := p.Image().TopicConfig(topic.Name)
+		hasTwo := all(func(partition *metadata.Partition) bool { return len(partition.Replicas) == 2 })
+		if !hasTwo && own[config.LoweredMinISR] == "" {
+			continue
+		}
+		next := map[string]string{}
+		maps.Copy(next, own)
+		switch {
+		case hasTwo && lowerMinISR(p.Image(), next):
+		case own[minISRKey] != "1": // A user has chosen a value.
+			delete(next, config.LoweredMinISR)
+		case own[config.LoweredMinISR] != "" && all(func(partition *metadata.Partition) bool { return len(partition.ISR) > 2 && !partition.Reassigning() }):
+			delete(next, config.LoweredMinISR)
+			delete(next, minISRKey)
+		}
+		if !maps.Equal(own, next) {
+			p.setConfigs(metadata.ConfigResource{Type: metadata.ResourceTopic, Name: topic.Name}, next)
+		}
+	}
 }
 
 // keepChosenMinISR removes the defaults for min.insync.replicas if accepted changes set the cluster's

@@ -57,6 +57,36 @@ func TestNewClusterReplicatesUnlessConfiguredOtherwise(t *testing.T) {
 	}
 }
 
+func TestMinISRFollowsATopicToAndFromTwoReplicas(t *testing.T) {
+	w := bootstrapped(t, 1, nil)
+	w.up(t, 1, 2, 3)
+	w.createOn(t, "t", 1, 2, 3)
+	resource := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}
+	move := func(replicas ...int32) func(*Plan) {
+		return func(p *Plan) {
+			topic := p.Image().Topic("t")
+			c := p.change(topic, topic.Partition(0))
+			c.replicas, c.targetISR = replicas, replicas
+			p.commit(topic, 0, c)
+		}
+	}
+	for i, step := range []struct {
+		change func(*Plan)
+		want   [2]int
+	}{
+		{move(1, 2), [2]int{2, 1}},
+		{func(p *Plan) { p.setConfigs(resource, nil) }, [2]int{2, 1}},
+		{move(1, 2, 3), [2]int{3, 2}},
+		{func(p *Plan) { p.setConfigs(resource, map[string]string{minInsync: "2"}); move(1, 2)(p) }, [2]int{2, 2}},
+	} {
+		w.decide(t, step.change)
+		w.decide(t, (*Plan).FitMinISRs)
+		if got := w.replication(t); got != step.want {
+			t.Errorf("step %d: got the replicas and minimum %v, want %v", i, got, step.want)
+		}
+	}
+}
+
 func TestExistingClusterKeepsKafkasReplicationDefaults(t *testing.T) {
 	w := newWorld()
 	w.settings.ReplicationFactor = 1

@@ -130,7 +130,7 @@ func (e effect) topicAsRequested(want *kmsg.CreateTopicsRequestTopic, code int16
 	maps.Copy(stored, e.after.TopicConfig(want.Topic))
 	partitions := e.after.Topic(want.Topic).Partitions
 	if configs[minISRKey]+stored[config.ReplicationGoal] == "" && len(partitions[0].Replicas) == 2 && e.before.HasDefault(metadata.OneOfTwo) && !restored.IsTopic(want) {
-		configs[minISRKey] = "1"
+		configs[minISRKey], configs[config.LoweredMinISR] = "1", "true"
 	}
 	delete(configs, restored.GuardKey)
 	delete(configs, config.ReplicationGoal)

@@ -123,8 +123,8 @@ func (p *Plan) ordinaryTopic(want *kmsg.CreateTopicsRequestTopic) (*newTopic, *f
 	} else {
 		topic.assignments, f = p.automaticAssignments(want, topic.configs)
 	}
-	if f == nil && !restored.IsTopic(want) && needsOwnMinISR(p.Image(), len(topic.assignments[0]), topic.configs) {
-		topic.configs[minISRKey] = "1"
+	if f == nil && !restored.IsTopic(want) && len(topic.assignments[0]) == 2 {
+		lowerMinISR(p.Image(), topic.configs)
 	}
 	return topic, f
 }

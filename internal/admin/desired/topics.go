@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"maps"
 	"slices"
 	"strings"
 
@@ -217,6 +218,11 @@ func (p *planner) updateTopic(o object, have, want topic, preview func(map[strin
 	}
 	if want.partitions > 0 && want.partitions < have.partitions {
 		p.problem(o, "it has %d partitions, which cannot be reduced to %d; correct the file", have.partitions, want.partitions)
+	}
+	const minInsync = "min.insync.replicas"
+	if have.replicas == 2 && have.config[minInsync] == "1" && want.config[minInsync] == "" {
+		have.config = maps.Clone(have.config)
+		delete(have.config, minInsync) // It is the default for two replicas, which the controller sets.
 	}
 	changes, details := p.diffConfig(o, have.config, want.config)
 	grows := want.partitions > have.partitions
