@@ -84,6 +84,7 @@ func TestJSONExportIsAnExactCopy(t *testing.T) {
 	// The abort marker may still be on its way.
 	exported := step{line: "consume t --from-beginning --max-messages 1 --output json" + registry, want: "!aborted"}.run(t, c).stdout
 	runSteps(t, c, []step{
+		{line: "produce copy --input json", input: exported, want: "the value was decoded with schema 1", fails: true},
 		{line: "produce copy --input json --schema-subject t-value" + registry, input: exported},
 		{line: "consume copy --until end --json-style standard" + registry, want: `{"long":1}`},
 	})

@@ -40,9 +40,9 @@ func (t *Topic) Export(ctx context.Context, from *Position, v View, matches func
 			if outcome == Pending {
 				return omit(r.Offset, "its transaction, or an earlier one, was still open")
 			}
-			var messages recordtext.Messages
-			r.Key, messages.KeyMessage = v.exportable(r, serde.Key)
-			r.Value, messages.ValueMessage = v.exportable(r, serde.Value)
+			var messages recordtext.Decoding
+			r.Key, messages.KeyMessage, messages.KeySchema = v.exportable(r, serde.Key)
+			r.Value, messages.ValueMessage, messages.ValueSchema = v.exportable(r, serde.Value)
 			if recordsize.Of(r) > exportedMax {
 				return omit(r.Offset, fmt.Sprintf("the record is larger than %d MiB; use odradek consume", exportedMax>>20))
 			}

@@ -149,16 +149,16 @@ func (v View) decode(r *kgo.Record, part serde.Part) (serde.Decoded, error) {
 
 // searchable returns a key or value as JSON if it has a schema, and otherwise as it is.
 func (v View) searchable(r *kgo.Record, part serde.Part) []byte {
-	data, _ := v.exportable(r, part)
+	data, _, _ := v.exportable(r, part)
 	return data
 }
 
-// exportable is like searchable, and also returns the name of a Protobuf message.
-func (v View) exportable(r *kgo.Record, part serde.Part) (data []byte, message string) {
+// exportable is like searchable, and also returns the name of a Protobuf message and the schema's ID.
+func (v View) exportable(r *kgo.Record, part serde.Part) (data []byte, message, schema string) {
 	if decoded, err := v.decode(r, part); err == nil {
-		return decoded.JSON, decoded.Message
+		return decoded.JSON, decoded.Message, decoded.Schema.String()
 	}
-	return part.Of(r), ""
+	return part.Of(r), "", ""
 }
 
 func (v View) truncate(text []byte) (string, bool) {

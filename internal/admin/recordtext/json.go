@@ -16,7 +16,7 @@ import (
 )
 
 // jsonRecord is the JSON form of a record, as [FromJSON] reads it. It uses partition, timestamp,
-// headers, key, value and the messages, and ignores the other fields.
+// headers, key, value and the decoding, and ignores the other fields.
 type jsonRecord struct {
 	Topic         string         `json:"topic"`
 	Partition     *int32         `json:"partition"`
@@ -27,16 +27,18 @@ type jsonRecord struct {
 	Headers       []header       `json:"headers"`
 	Key           data           `json:"key"`
 	Value         data           `json:"value"`
-	Messages
+	Decoding
 	// Error is the reason why an export of the console lacks this record.
 	Error string `json:"error,omitempty"`
 }
 
-// Messages names the Protobuf messages from which a record's key and value were decoded. Their JSON
-// alone may fit several messages of a schema.
-type Messages struct {
+// Decoding describes how a record's key and value were decoded. It has the IDs of their schemas, and the
+// names of Protobuf messages, because their JSON alone may fit several messages of a schema.
+type Decoding struct {
 	KeyMessage   string `json:"key_message,omitempty"`
 	ValueMessage string `json:"value_message,omitempty"`
+	KeySchema    string `json:"key_schema,omitempty"`
+	ValueSchema  string `json:"value_schema,omitempty"`
 }
 
 type header struct {
@@ -86,8 +88,8 @@ func (d *data) UnmarshalJSONFrom(decoder *jsontext.Decoder) error {
 var readOptions = json.JoinOptions(json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true))
 
 // AppendJSON appends a record to text as one line of JSON. [FromJSON] restores its key, value and
-// headers byte for byte. messages is set if the record was decoded with Protobuf schemas.
-func AppendJSON(text []byte, r *kgo.Record, messages Messages) []byte {
+// headers byte for byte.
+func AppendJSON(text []byte, r *kgo.Record, d Decoding) []byte {
 	text = appendData(append(text, `{"topic":`...), []byte(r.Topic))
 	text = strconv.AppendInt(append(text, `,"partition":`...), int64(r.Partition), 10)
 	text = strconv.AppendInt(append(text, `,"offset":`...), r.Offset, 10)
@@ -108,11 +110,12 @@ func AppendJSON(text []byte, r *kgo.Record, messages Messages) []byte {
 	}
 	text = appendData(append(text, `],"key":`...), r.Key)
 	text = appendData(append(text, `,"value":`...), r.Value)
-	if messages.KeyMessage != "" {
-		text = appendData(append(text, `,"key_message":`...), []byte(messages.KeyMessage))
-	}
-	if messages.ValueMessage != "" {
-		text = appendData(append(text, `,"value_message":`...), []byte(messages.ValueMessage))
+	for _, field := range [...][2]string{
+		{`,"key_message":`, d.KeyMessage}, {`,"value_message":`, d.ValueMessage}, {`,"key_schema":`, d.KeySchema}, {`,"value_schema":`, d.ValueSchema},
+	} {
+		if field[1] != "" {
+			text = appendData(append(text, field[0]...), []byte(field[1]))
+		}
 	}
 	return append(text, "}\n"...)
 }
@@ -128,19 +131,19 @@ func PartitionOf(line []byte) int32 {
 
 // FromJSON parses a record from a JSON object. All fields are optional, and the topic and offset
 // are ignored. readTime parses a timestamp that a person or a script has written.
-func FromJSON(line []byte, readTime func(string) (time.Time, error)) (*kgo.Record, Messages, error) {
+func FromJSON(line []byte, readTime func(string) (time.Time, error)) (*kgo.Record, Decoding, error) {
 	var o jsonRecord
 	switch err := json.Unmarshal(line, &o, readOptions); {
 	case err == nil:
 	case !utf8.Valid(line):
-		return nil, Messages{}, errors.New(`the text is not UTF-8: convert the file, or write binary data as {"base64": "…"}`)
+		return nil, Decoding{}, errors.New(`the text is not UTF-8: convert the file, or write binary data as {"base64": "…"}`)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, Messages{}, errors.New("expected a complete JSON object")
+		return nil, Decoding{}, errors.New("expected a complete JSON object")
 	default:
-		return nil, Messages{}, fmt.Errorf("invalid JSON record: %w", err)
+		return nil, Decoding{}, fmt.Errorf("invalid JSON record: %w", err)
 	}
 	if o.Error != "" {
-		return nil, Messages{}, fmt.Errorf("the export lacks the record at offset %d: %s", o.Offset, o.Error)
+		return nil, Decoding{}, fmt.Errorf("the export lacks the record at offset %d: %s", o.Offset, o.Error)
 	}
 	record := &kgo.Record{Partition: AnyPartition, Key: o.Key, Value: o.Value}
 	if o.Partition != nil {
@@ -148,12 +151,12 @@ func FromJSON(line []byte, readTime func(string) (time.Time, error)) (*kgo.Recor
 	}
 	var err error
 	if record.Timestamp, err = o.time(readTime); err != nil {
-		return nil, Messages{}, fmt.Errorf("timestamp %w", err)
+		return nil, Decoding{}, fmt.Errorf("timestamp %w", err)
 	}
 	for _, h := range o.Headers {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
 	}
-	return record, o.Messages, nil
+	return record, o.Decoding, nil
 }
 
 // unixSecondsMin is the lowest number that can be a Unix time in seconds: March 1973.

@@ -103,7 +103,7 @@ func readDate(text string) (time.Time, error) { return time.Parse(time.DateOnly,
 func TestJSONRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := recordtest.Records("t", 10).Draw(t, "record")
-		line := AppendJSON(nil, want, Messages{})
+		line := AppendJSON(nil, want, Decoding{})
 		if bytes.Count(line, []byte("\n")) != 1 {
 			t.Fatalf("AppendJSON returned %q, want exactly one line", line)
 		}
@@ -160,7 +160,7 @@ func FuzzFromJSON(f *testing.F) {
 	f.Add([]byte(`{"topic":"t","partition":0,"headers":[{"key":"h","value":null}],"key":{"base64":"/w=="},"value":"v"}`))
 	f.Fuzz(func(t *testing.T, line []byte) {
 		if r, _, err := FromJSON(line, readDate); err == nil {
-			if _, _, err := FromJSON(AppendJSON(nil, r, Messages{}), readDate); err != nil {
+			if _, _, err := FromJSON(AppendJSON(nil, r, Decoding{}), readDate); err != nil {
 				t.Errorf("%q was parsed, but its export is not: %v", line, err)
 			}
 		}

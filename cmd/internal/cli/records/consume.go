@@ -141,7 +141,7 @@ func (o *consumeOptions) prepare(command *cobra.Command) error {
 			return errors.New("--output json cannot be combined with --print-key, --key-separator, deserializers or --formatter-property")
 		}
 		o.append = func(text []byte, r *kgo.Record) ([]byte, error) {
-			return recordtext.AppendJSON(text, r, recordtext.Messages{}), nil
+			return recordtext.AppendJSON(text, r, recordtext.Decoding{}), nil
 		}
 		o.schemas.exact = true
 		return nil

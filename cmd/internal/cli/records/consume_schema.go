@@ -99,8 +99,8 @@ func isPlainKey(r *kgo.Record, err error) bool {
 // decode returns a copy of a record with its key, its value or both converted to JSON, as selected.
 // A key or value without a schema ID is left unchanged, because a topic with Avro values often has
 // plain keys.
-func (o *decodingOptions) decode(ctx context.Context, codec *serde.Codec, r *kgo.Record) (*kgo.Record, recordtext.Messages, error) {
-	var messages recordtext.Messages
+func (o *decodingOptions) decode(ctx context.Context, codec *serde.Codec, r *kgo.Record) (*kgo.Record, recordtext.Decoding, error) {
+	var messages recordtext.Decoding
 	converted := *r
 	for _, part := range o.parts {
 		decoded, err := codec.Decode(ctx, r, part)
@@ -119,9 +119,9 @@ func (o *decodingOptions) decode(ctx context.Context, codec *serde.Codec, r *kgo
 		}
 		part.Set(&converted, decoded.JSON)
 		if part == serde.Key {
-			messages.KeyMessage = decoded.Message
+			messages.KeyMessage, messages.KeySchema = decoded.Message, decoded.Schema.String()
 		} else {
-			messages.ValueMessage = decoded.Message
+			messages.ValueMessage, messages.ValueSchema = decoded.Message, decoded.Schema.String()
 		}
 	}
 	return &converted, messages, nil

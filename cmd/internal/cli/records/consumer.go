@@ -142,6 +142,9 @@ const (
 	// pollMin is the shortest poll. With an expired context, a poll would not even return the
 	// records that have arrived.
 	pollMin = 10 * time.Millisecond
+	// markedRecordsMax is how many records a member of a group prints before it marks them for a commit.
+	// If the output fails, as when a terminal closes, the group reads at most that many again.
+	markedRecordsMax = 500
 	// discoveryInterval is how often a consumer with assigned offsets looks for new partitions.
 	discoveryInterval = 30 * time.Second
 )
@@ -244,7 +247,11 @@ func (c *consumer) onIdle(ctx context.Context, stall *remote.Wait, cause error) 
 func (c *consumer) pollOnce(ctx context.Context, wait time.Duration, failures *fetchErrors) (received bool, err error) {
 	pollCtx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	fetches := c.client.PollFetches(pollCtx)
+	recordsMax := 0 // no limit
+	if c.group != "" {
+		recordsMax = markedRecordsMax
+	}
+	fetches := c.client.PollRecords(pollCtx, recordsMax)
 	if err := cmp.Or(ctx.Err(), failures.observe(fetches)); err != nil {
 		return false, err
 	}

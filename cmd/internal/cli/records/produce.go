@@ -30,7 +30,7 @@ type produceOptions struct {
 	tombstones, sync              bool
 	schemas                       encodingOptions
 
-	parse        func(line []byte) (*kgo.Record, recordtext.Messages, error)
+	parse        func(line []byte) (*kgo.Record, recordtext.Decoding, error)
 	repartition  bool   // --partition overrides the partitions of the input
 	fixedKey     []byte // from --key; nil if it is not set
 	extraHeaders []kgo.RecordHeader
@@ -146,7 +146,7 @@ func (o *produceOptions) prepare(command *cobra.Command) (err error) {
 		if len(properties) > 0 || o.separator != "" {
 			return errors.New("--input json cannot be combined with --reader-property, --reader-config or --key-separator")
 		}
-		o.parse = func(line []byte) (*kgo.Record, recordtext.Messages, error) {
+		o.parse = func(line []byte) (*kgo.Record, recordtext.Decoding, error) {
 			return recordtext.FromJSON(line, cmdutil.ReadTime)
 		}
 	case "text":
@@ -160,9 +160,9 @@ func (o *produceOptions) prepare(command *cobra.Command) (err error) {
 		if _, encodesKey := o.schemas.selections[serde.Key]; encodesKey && !reader.ParsesKey() && !command.Flags().Changed("key") {
 			return errors.New("a schema is selected for keys, but the records have none: add --key-separator or --key")
 		}
-		o.parse = func(line []byte) (*kgo.Record, recordtext.Messages, error) {
+		o.parse = func(line []byte) (*kgo.Record, recordtext.Decoding, error) {
 			record, err := reader.Record(line)
-			return record, recordtext.Messages{}, err
+			return record, recordtext.Decoding{}, err
 		}
 	default:
 		return fmt.Errorf("--input must be text or json, got %q", o.input)

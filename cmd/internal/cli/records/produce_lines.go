@@ -192,17 +192,22 @@ func (p *lineProducer) record(ctx context.Context, line []byte) (*kgo.Record, er
 	}
 	record.Headers = append(record.Headers, p.extraHeaders...)
 	for _, part := range []serde.Part{serde.Key, serde.Value} {
-		if encoder := p.encoders[part]; encoder != nil {
-			message := messages.ValueMessage
-			if part == serde.Key {
-				message = messages.KeyMessage
-			}
-			if err := encoder.UseMessage(message); err != nil {
-				return nil, fmt.Errorf("%s_message: %w; to write another message, remove this field", part, err)
-			}
-			if err := encoder.Encode(ctx, record); err != nil {
-				return nil, fmt.Errorf("the %s does not match its schema: %w", part, err)
-			}
+		message, schema, flag := messages.ValueMessage, messages.ValueSchema, "--schema-id"
+		if part == serde.Key {
+			message, schema, flag = messages.KeyMessage, messages.KeySchema, "--schema-key-id"
+		}
+		encoder := p.encoders[part]
+		if encoder == nil && schema != "" {
+			return nil, fmt.Errorf("the %s was decoded with schema %s: add %s topic to serialize it, or remove the field %[1]s_schema to write JSON text", part, schema, flag)
+		}
+		if encoder == nil {
+			continue
+		}
+		if err := encoder.UseMessage(message); err != nil {
+			return nil, fmt.Errorf("%s_message: %w; to write another message, remove this field", part, err)
+		}
+		if err := encoder.Encode(ctx, record); err != nil {
+			return nil, fmt.Errorf("the %s does not match its schema: %w", part, err)
 		}
 	}
 	switch size := recordsize.Of(record); {
