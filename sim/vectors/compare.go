@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Difference is a field in which a response differs from that of the reference broker.
@@ -60,6 +62,10 @@ func (c *compare) values(path, pattern string, got, want any) {
 			c.differ(path, got, want)
 		}
 		return
+	case fencedInstead:
+		if fmt.Sprint(got) == fmt.Sprint(kerr.ProducerFenced.Code) && fmt.Sprint(want) == fmt.Sprint(kerr.InvalidTxnState.Code) {
+			return
+		}
 	case anyOrder:
 		got, want = inOrder(got), inOrder(want)
 	case wholeBatches:

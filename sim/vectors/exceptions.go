@@ -22,6 +22,7 @@ const (
 	wholeBatches            // a trailing partial batch is ignored
 	sameRecords             // batches are compared after decompression
 	sameProducers           // batches are compared without producer IDs and leader timestamps
+	fencedInstead           // PRODUCER_FENCED may replace INVALID_TXN_STATE
 )
 
 // exceptions lists all fields that may differ from Kafka's responses, with the reason. pattern is a
@@ -46,6 +47,8 @@ var exceptions = []struct {
 	{"", ".StartTimestamp", presence, "a wall-clock time"},
 	{"committed: ", ".RecordBatches", ignored, "batches contain broker-assigned producer IDs"},
 	{"committed: ", "ShareFetch.Topics[].Partitions[].Records", ignored, "batches contain broker-assigned producer IDs"},
+	{"commit the aborted transaction v5", "EndTxn.ErrorCode", fencedInstead, "the reference predates Kafka's fix for KAFKA-20785"},
+	{"end with the opposite result v5", "EndTxn.ErrorCode", fencedInstead, "the reference predates Kafka's fix for KAFKA-20785"},
 	{"the quorum", "Partitions[].LeaderEpoch", ignored, "depends on the quorum's elections"},
 	{"the quorum", "Partitions[].HighWatermark", presence, "depends on the size of the metadata log"},
 	{"", ".LogEndOffset", presence, "depends on the size of the metadata log"},
