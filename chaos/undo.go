@@ -27,15 +27,16 @@ func (p *Plan) checkUndo() error {
 // generateUndo adds a client that deletes and restores a topic to some plans.
 func generateUndo(p *Plan) {
 	r := Stream(p.Seed, "undo")
-	if r.IntN(3) > 0 || len(p.Cluster.Topics) == 0 || p.Activity != nil || p.Migration != nil || p.Restore != nil || len(p.Left()) > 0 || !p.Promises().Progress {
+	// Few plans can have this client, so all of those do. Two thirds get the one that checks the order.
+	appends := r.IntN(3) > 0
+	if len(p.Cluster.Topics) == 0 || p.Activity != nil || p.Migration != nil || p.Restore != nil || len(p.Left()) > 0 || !p.Promises().Progress {
 		return
 	}
 	candidate := p.clone()
 	renewer := Renewer{
 		Topic: p.Cluster.similarTopic(undoTopic, between(r, 1, 3)), Lasts: millis(between(r, 1000, 6000)), RestoresAfter: millis(between(r, 50, 5000)),
-		Replaces: r.IntN(2) == 0,
+		Replaces: r.IntN(2) == 0 || appends, Appends: appends,
 	}
-	renewer.Appends = renewer.Replaces && r.IntN(2) == 0
 	candidate.Side.Renewers = append(candidate.Side.Renewers, renewer)
 	p.adopt(candidate)
 }
