@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/acl"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/kept"
 	"odradek/broker/record"
@@ -99,6 +100,9 @@ func (p *pendingProduce) collectParts(ctx context.Context, img *metadata.Image, 
 				topicErr = kerr.UnknownTopicID // the producer looks up the name again
 			}
 		}
+		if errors.Is(topicErr, kerr.UnknownTopicID) {
+			p.preventOvertaking(ctx, kept.Find(img, req.Topics[t].TopicID).DisplacedFrom())
+		}
 		held := topicErr == nil && isHeld(img, c, topic.Name)
 		for i := range req.Topics[t].Partitions {
 			at := p.next
@@ -131,6 +135,15 @@ func (p *pendingProduce) collectParts(ctx context.Context, img *metadata.Image, 
 		}
 	}
 	return parts
+}
+
+// preventOvertaking treats a request for a displaced topic like one that the hold on its former name has
+// rejected. The restored topic accepts any sequence number at first, so the producer's next request could
+// otherwise succeed before the retry of this one, which would then fail permanently. name may be empty.
+func (p *pendingProduce) preventOvertaking(ctx context.Context, name string) {
+	if name != "" && p.h.authorize(p.call, OpWrite, ResourceTopic, name, acl.Told) {
+		p.h.undos.observe(ctx, p.call, p.req.Acks, name, true, true)
+	}
 }
 
 // checkProduce returns the error that rejects the whole request, if any.

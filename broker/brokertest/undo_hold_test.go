@@ -78,3 +78,41 @@ func TestHoldOutlastsAnInterruptedUndo(t *testing.T) {
 		c.expect("t", "0:a 1:b")
 	})
 }
+
+func TestRequestForTheRestoredTopicDoesNotOvertakeOneForTheDisplacedTopic(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := startUndo(t)
+		produce(t, c.client(), "a")
+		c.recreate()
+		currentID := func() [16]byte {
+			topics, err := c.admin().ListTopics(t.Context(), "t")
+			c.must(nil, errors.Join(err, topics.Error()))
+			return topics["t"].ID
+		}
+		newer := currentID()
+		c.must(nil, c.replace("t"))
+		restored := currentID()
+		leader := c.client(kgo.MaxVersions(kversion.V4_3_0())).Broker(int(c.Leader("t", 0).ID))
+		send := func(to [16]byte) error {
+			builder := batches.NewBuilder()
+			builder.Append(batches.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("b")})
+			batch, err := builder.Build()
+			c.must(nil, err)
+			req := kmsg.NewPtrProduceRequest()
+			req.Topics = []kmsg.ProduceRequestTopic{{TopicID: to, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+			resp, err := req.RequestWith(t.Context(), leader)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+		}
+		if err := send(newer); !errors.Is(err, kerr.UnknownTopicID) {
+			t.Fatalf("writing to the displaced topic: got %v, want UNKNOWN_TOPIC_ID", err)
+		}
+		if send(restored) == nil {
+			t.Error("a request was accepted that may have overtaken the rejected one")
+		}
+		c.must(nil, send(restored))
+		c.expect("t", "0:a 1:b")
+	})
+}
