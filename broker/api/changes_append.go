@@ -51,6 +51,9 @@ func (h *Handler) describeDestination(c call, img *metadata.Image, target change
 	for index := range t.Partitions() {
 		d.LastEpochs = append(d.LastEpochs, t.Partition(index).LeaderEpoch)
 	}
+	if h.FailedWrites != nil {
+		d.FailedWrites = h.FailedWrites(id)
+	}
 	for _, key := range []string{config.KeySchemaValidation, config.ValueSchemaValidation} {
 		if strings.EqualFold(configs[key], "true") {
 			d.Validations = append(d.Validations, key)

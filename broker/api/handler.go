@@ -18,6 +18,7 @@ import (
 	"odradek/broker/metadata"
 	"odradek/broker/metrics"
 	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/clientload"
 	"odradek/broker/protocol/errorresponse"
 	"odradek/broker/protocol/problem"
@@ -113,6 +114,8 @@ type Config struct {
 	Keeps func(topicID metadata.UUID, index int32) bool
 	// KeptBytes returns the size of that log. It may be nil.
 	KeptBytes func(topicID metadata.UUID, index int32) int64
+	// FailedWrites returns the writes that a topic's deletion has failed on this node. It may be nil.
+	FailedWrites func(topicID metadata.UUID) []changes.FailedWrite
 	// CheckListeners validates the node's listeners as they would be with the given settings; nil
 	// allows all changes.
 	CheckListeners func(set map[string]string) error

@@ -60,7 +60,7 @@ func TestAppendKeepsPartitionNumbersOnlyIfTheKeysAgree(t *testing.T) {
 		{"grown", "key", 0, 1, "30 keys go to the partition in which grown has them"},
 		{"grown-other-keys", "other", 0, 1, "by murmur2"},
 		{"custom", "key", partitions, partitions, "keep their partition numbers"},
-		{"custom-other-keys", "other", partitions, partitions, ""},
+		{"custom-other-keys", "other", partitions, partitions, "keep their partition numbers"},
 	} {
 		testutil.Must(t, c.CreateTopic(test.topic, partitions))
 		write(test.topic, "key", test.old)
@@ -68,10 +68,6 @@ func TestAppendKeepsPartitionNumbersOnlyIfTheKeysAgree(t *testing.T) {
 		write(test.topic, test.prefix, test.newer)
 		appendAll := "undo --append --execute --topic " + test.topic
 		exchangeOnly(t, c, test.topic)
-		if test.want == "" {
-			runSteps(t, c, []step{{line: appendAll, want: "Choose it with --partitioner", fails: true}})
-			appendAll += " --partitioner keep"
-		}
 		runSteps(t, c, []step{{line: appendAll, want: test.want}})
 		write(test.topic, test.prefix, test.old)
 		found := map[string]int{}

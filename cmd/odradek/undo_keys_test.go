@@ -14,6 +14,8 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
+	"odradek/broker/protocol/backuprpc"
+	"odradek/broker/protocol/changes"
 )
 
 // keyedWrite is one record for each of some keys, from a producer that assumes a number of partitions.
@@ -26,8 +28,16 @@ type keyedWrite struct {
 	padding int
 }
 
-// replaceKeyed restores a topic t with four partitions. The values count the writes.
+// replaceKeyed is like recreateKeyed, and then restores the deleted topic without an append.
 func replaceKeyed(t *testing.T, old, newer []keyedWrite) *brokertest.Cluster {
+	t.Helper()
+	c := recreateKeyed(t, old, newer)
+	exchangeOnly(t, c, "t")
+	return c
+}
+
+// recreateKeyed deletes a topic t with four partitions, and creates it again. The values count the writes.
+func recreateKeyed(t *testing.T, old, newer []keyedWrite) *brokertest.Cluster {
 	t.Helper()
 	c := brokertest.Start(t, brokertest.Topic("t", 4))
 	start, count := time.Now().Add(-time.Minute), 0
@@ -52,7 +62,6 @@ func replaceKeyed(t *testing.T, old, newer []keyedWrite) *brokertest.Cluster {
 	write(old)
 	runSteps(t, c, []step{{line: "topic delete t"}, {line: "topic create t -p 4"}})
 	write(newer)
-	exchangeOnly(t, c, "t")
 	return c
 }
 
@@ -111,20 +120,78 @@ func TestAppendKeepsTheKeysOfMixedProducers(t *testing.T) {
 	expectKeysIntact(t, c, 620)
 }
 
-func TestAppendNamesContradictoryKeys(t *testing.T) {
+func TestAppendNamesKeysWhoseOrderIsUnknown(t *testing.T) {
 	t.Parallel()
 	before, after := keyedWrite{prefix: "k", keys: 40, partitions: 3}, keyedWrite{prefix: "k", keys: 40, partitions: 4}
 	c := replaceKeyed(t, []keyedWrite{after}, []keyedWrite{before, after})
 	runSteps(t, c, []step{
 		{line: appendToT, want: "because of the conflicts", fails: true},
-		{line: "topic delete .*-replaced-.*"},
-		{line: appendToT, want: "order of the records can't be determined", fails: true},
 		{line: appendToT + " --force", want: "order of the records can't be determined … Done"},
 	})
 
-	c = replaceKeyed(t, []keyedWrite{before, {prefix: "other", keys: 40, partitions: 4}}, []keyedWrite{after})
+	// A deleted source is read only when the producers are held, so the append must finish.
+	c = replaceKeyed(t, []keyedWrite{after}, []keyedWrite{before, after})
 	runSteps(t, c, []step{
-		{line: appendToT, want: "because of the conflicts", fails: true},
-		{line: appendToT + " --partitioner crc32", want: "Done"},
+		{line: "topic delete .*-replaced-.*"},
+		{line: appendToT, want: "plan was executed … order of the records can't be determined … !stay held", fails: true},
+		{line: appendToT, want: "appended already"},
 	})
+}
+
+func TestReplaceLeavesKeysWhereProducersWriteSinceTheDeletedTopicGrew(t *testing.T) {
+	t.Parallel()
+	before, after := keyedWrite{prefix: "k", keys: 40, partitions: 3}, keyedWrite{prefix: "k", keys: 60, partitions: 4}
+	for name, old := range map[string][]keyedWrite{
+		"only earlier keys": {before},
+		"other keys since":  {before, {prefix: "other", keys: 40, partitions: 4}},
+		"split keys":        {before, {prefix: "k", keys: 20, partitions: 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := recreateKeyed(t, old, []keyedWrite{after})
+			runSteps(t, c, []step{{line: replaceT, want: "Done … Appended 60 records"}})
+			for index := range uint32(4) {
+				for line := range strings.Lines(step{line: fmt.Sprint("consume t --until end --print-key --partition ", index)}.run(t, c).stdout) {
+					key, value := strings.Fields(line)[0], strings.Fields(line)[1]
+					if want := crc32.ChecksumIEEE([]byte(key)) % 4; value == fmt.Sprint(len(old)+1) && index != want {
+						t.Errorf("the newer record of %s is in partition %d, want %d", key, index, want)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestReplaceReleasesProducersAlthoughItHasToGuessThePartitioner(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 4))
+	runSteps(t, c, []step{
+		{line: "topic delete t"},
+		{line: "topic create t -p 1"},
+		{line: produceKeys, input: keyedLines(1)},
+		{line: replaceT + " --force", want: "They are placed by murmur2", fails: true},
+		{line: "topic list", want: "!-replaced-"},
+	})
+	if !t.Failed() { // otherwise this would wait
+		runSteps(t, c, []step{{line: produceKeys, input: keyedLines(2)}})
+		expectValuesOnce(t, c, 2)
+	}
+}
+
+func TestReplaceRefusesBeforeTheExchangeIfARecordArrivesAfterThePlan(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Topic("t", 1, "max.message.bytes=1000"))
+	runSteps(t, c, []step{{line: "produce t", input: "old\n"}, {line: "topic delete t"}, {line: "topic create t"}})
+	c.Inject(brokertest.Fault{Key: kmsg.AlterReplicaLogDirs, Times: 1, Match: func(req kmsg.Request) bool {
+		op, body, _ := backuprpc.Of(req.(*kmsg.AlterReplicaLogDirsRequest))
+		return op == changes.OpHold && !changes.IsReadOnly(op, body)
+	}, Respond: func(kmsg.Request) kmsg.Response {
+		if r := execute(t, strings.Repeat("x", 2000), "produce", "t", "--bootstrap-server", c.Bootstrap()[0]); r.code != 0 {
+			t.Errorf("producing after the plan: got %+v, want success", r)
+		}
+		return backuprpc.Response(nil, &backuprpc.Error{Code: kerr.LeaderNotAvailable.Code})
+	}})
+	runSteps(t, c, []step{{line: replaceT, want: "t was not replaced … max.message.bytes", fails: true}})
+	if !t.Failed() { // otherwise this would wait
+		runSteps(t, c, []step{{line: "produce t", input: "later\n"}, {line: "consume t --until end", want: "!old … later"}})
+	}
 }

@@ -216,3 +216,73 @@ func TestIdempotentProducersContinueAcrossReplace(t *testing.T) {
 		t.Errorf("got the records %v, want %s", got, want)
 	}
 }
+
+func TestReplaceOmitsOnlyRetriesOfWritesThatTheDeletionFailed(t *testing.T) {
+	t.Parallel()
+	c := brokertest.Start(t, brokertest.Nodes(3), brokertest.Topic("t", 1, "min.insync.replicas=3"), brokertest.Set("broker.session.timeout.ms", "60000"))
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.SoftwareNameAndVersion("other", "1"))
+	testutil.Must(t, err)
+	defer client.Close()
+	timestamp := time.Now()
+	// send makes one attempt on a new connection, without idempotence. All records have the same timestamp.
+	send := func(acks kgo.Acks, value string) error {
+		producer, err := kgo.NewClient(kgo.SeedBrokers(c.Leader("t", 0).Address()), kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite(),
+			kgo.MaxVersions(kversion.V3_7_0()), kgo.ProduceRequestTimeout(time.Minute))
+		if err != nil {
+			return err
+		}
+		defer producer.Close()
+		builder := record.NewBuilder()
+		builder.Append(record.Record{Timestamp: timestamp.UnixMilli(), Value: []byte(value)})
+		batch, err := builder.Build()
+		if err != nil {
+			return err
+		}
+		req := kmsg.NewPtrProduceRequest()
+		req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+		resp, err := req.RequestWith(t.Context(), producer.SeedBrokers()[0])
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+	}
+	deliver := func(acks kgo.Acks, value string) {
+		testutil.Eventually(t, "the leader to accept "+value, func() bool { return c.Leader("t", 0) != nil && send(acks, value) == nil })
+	}
+	deliver(kgo.AllISRAcks(), "first")
+	leader, controller := c.Leader("t", 0), c.Controller()
+	follower := c.Node(1)
+	for follower == leader || follower == controller {
+		follower = c.Node(int(follower.ID) + 1)
+	}
+	follower.Isolate() // which stops the high watermark
+	deliver(kgo.LeaderAck(), "acknowledged")
+	failed := make(chan error, 1)
+	go func() { failed <- send(kgo.AllISRAcks(), "failed") }()
+	toLeader := client.SeedBrokers()[leader.ID-1]
+	testutil.Eventually(t, "the leader to append the waiting write", func() bool {
+		req := kmsg.NewPtrListOffsetsRequest()
+		req.ReplicaID, req.Topics = -2, []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -1}}}}
+		resp, err := req.RequestWith(t.Context(), toLeader)
+		return err == nil && resp.Topics[0].Partitions[0].Offset == 3
+	})
+	deletion := kmsg.NewPtrDeleteTopicsRequest()
+	deletion.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}
+	_, err = deletion.RequestWith(t.Context(), toLeader)
+	testutil.Must(t, err)
+	if err := <-failed; !kerr.IsRetriable(err) {
+		t.Fatalf("the waiting write: got %v, want a retriable error", err)
+	}
+	follower.Heal()
+	testutil.Must(t, c.CreateTopic("t", 1))
+	for _, value := range []string{"failed", "acknowledged", "failed"} { // only the first is a retry
+		deliver(kgo.AllISRAcks(), value)
+	}
+	testutil.Eventually(t, "the plan to have no conflict", func() bool {
+		return execute(t, "", "undo", "--topic", "t", "--replace", "--bootstrap-server", leader.Address()).code == 0
+	})
+	runSteps(t, c, []step{{line: replaceT, want: "Done"}})
+	if got, want := strings.Fields(step{line: "consume t --until end"}.run(t, c).stdout), "[first acknowledged failed acknowledged failed]"; fmt.Sprint(got) != want {
+		t.Errorf("got the records %v, want %s", got, want)
+	}
+}

@@ -105,12 +105,26 @@ func TestUndoGivesTheNameBack(t *testing.T) {
 		{line: "undo --topic t --execute", want: "as t-restored … --replace … !delete it"},
 		{line: "undo --topic .* --replace --force", want: "Rename topic t-restored to t … which has 2 records … Append the records … Nothing was changed"},
 		{line: "undo --topic .* --replace --force --execute", want: "Done … Appended 2 records to t"},
-		{line: "undo --topic .* --replace --execute", want: "no deleted topic", fails: true},
+		{line: "undo --topic .* --replace --execute", want: "Nothing is left to do … idle, t"},
+		{line: "undo --topic other --replace --execute", want: "no deleted topic", fails: true},
 		{line: "undo --topic t --append --execute", want: "appended already"},
 		{line: "undo --topic other --append --execute", want: "nothing to append", fails: true},
 		{line: "doctor", want: "!--append"},
 		{line: "topic --list", want: "!-replaced- … !t-restored"},
 		{line: "consume t --until end", want: "old\nnew\nnewer\n … !newer\nnew"},
+	})
+}
+
+func TestRepeatedReplaceSucceedsOnlyWhileTheRestoredTopicExists(t *testing.T) {
+	t.Parallel()
+	runSteps(t, brokertest.Start(t, brokertest.Topic("t", 1)), []step{
+		{line: "topic delete t"},
+		{line: replaceT, want: "Done"},
+		{line: replaceT, want: "Nothing is left to do"},
+		{line: "topic delete t"},
+		{line: "undo --topic t --erase --execute"},
+		{line: "topic create t"},
+		{line: replaceT, want: "no deleted topic", fails: true},
 	})
 }
 
@@ -154,7 +168,7 @@ func TestAppendStartsOnlyIfItCanFinish(t *testing.T) {
 		{line: "acl add --allow-principal User:ANONYMOUS --operation read --operation write -t t"},
 		{line: appendAll, want: "permission Delete", fails: true},
 		{line: "acl add --allow-principal User:ANONYMOUS --operation delete -t t"},
-		{line: "undo --topic t --append --execute", want: "because of the conflicts", fails: true},
+		{line: "undo --topic t --append", want: "without a key … Nothing was changed"},
 		{line: "consume t --until end", want: "!small"},
 		{line: appendAll, want: "without a key … Done"},
 		{line: "consume t --until end", want: "small\nxxx"},

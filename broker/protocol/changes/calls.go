@@ -175,6 +175,8 @@ type Destination struct {
 	// LastEpochs holds each partition's leader epoch at the topic's last deletion or rename. Records
 	// with a higher one were written after the restore.
 	LastEpochs []int32
+	// FailedWrites holds those that the responding node remembers.
+	FailedWrites []FailedWrite `json:",omitempty"`
 
 	Compacted, Mirror, LogAppendTime bool
 	// Compresses is set if the leader compresses each batch, which may enlarge it.
@@ -185,6 +187,13 @@ type Destination struct {
 	InSyncMin         int
 	// Validations lists the settings for schema validation that are on.
 	Validations []string
+}
+
+// FailedWrite is a producer's write that a leader had appended, and then failed because the topic was
+// deleted. The restored topic may have it, although it was never acknowledged.
+type FailedWrite struct {
+	Partition, LeaderEpoch  int32
+	FirstOffset, LastOffset int64
 }
 
 // ClaimDuration is how long a claim excludes other appends after its last renewal.

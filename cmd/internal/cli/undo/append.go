@@ -108,6 +108,8 @@ type appender struct {
 	// laterKeys holds the keys that producers have written to the target since its restore. The first
 	// source of a target finds them.
 	laterKeys keySet
+	// held is set if the target's producers wait for this append.
+	held bool
 	// retries is nil while the target is deleted.
 	retries *retryFilter
 	// copier is set once the source has been inspected.
@@ -121,6 +123,9 @@ func (a *appender) planOne(ctx context.Context, all []*keptTopic) error {
 	err := a.checkTarget(ctx, all)
 	if err == nil {
 		err = a.planClaim(ctx)
+	}
+	if err == nil {
+		a.held, err = a.isHeld(ctx, a.source.DisplacedFrom)
 	}
 	switch t := a.source; {
 	case err != nil:
@@ -223,7 +228,7 @@ func (a *appender) inspectSource(ctx context.Context, all []*keptTopic) error {
 	if err != nil {
 		return err
 	}
-	if a.retries, err = a.newRetryFilter(ctx); err != nil {
+	if a.retries, err = a.newRetryFilter(ctx, starts, ends); err != nil {
 		return err
 	}
 	c, whole := a.newCopier(starts, ends)
@@ -247,7 +252,7 @@ func (a *appender) newCopier(starts, ends map[int32]kadm.ListedOffset) (*copier,
 	for index := range int32(len(ends)) {
 		all := reader{client: a.client, topic: a.source.currentName(), index: index, next: starts[index].Offset, end: ends[index].Offset, fetchBytes: mergeFetchBytes(len(ends))}
 		if a.retries != nil {
-			all.skips = a.retries.isRetry
+			all.skips, all.omitted = a.retries.isRetry, a.retries.resent
 		}
 		rest := all
 		rest.next = max(rest.next, a.claim.Offset(int(index)))
@@ -281,20 +286,29 @@ func (a *appender) inspect(ctx context.Context, c *copier, whole *merger) error 
 		a.records, a.bytes, keyless = a.records+1, a.bytes+batchBytes(r), keyless || r.Key == nil
 	}
 	if overtaken != nil {
-		addf(&a.Conflicts, "Keys of %s, such as %.60q, have been written to %s since its restore. Their appended records would follow those newer ones, and compaction would keep the older value.",
+		a.addRecordConflict("Keys of %s, such as %.60q, have been written to %s since its restore. Their appended records would follow those newer ones, and compaction would keep the older value.",
 			a.source.currentName(), overtaken, c.to)
 	}
 	if keyless && a.target.Compacted {
-		addf(&a.Conflicts, "%s is compacted. Records without a key get an empty one, so only the last of them remains.", c.to)
+		a.addRecordConflict("%s is compacted. Records without a key get an empty one, so only the last of them remains.", c.to)
 	}
 	if a.records > 0 {
 		for _, key := range a.target.Validations {
-			addf(&a.Conflicts, "%s validates schemas, which can't be checked in advance, so the append would stop at a record without a registered schema. "+
+			a.addRecordConflict("%s validates schemas, which can't be checked in advance, so the append would stop at a record without a registered schema. "+
 				"To admit all records, first run: odradek config alter --topic %[1]s --add-config %s=false", c.to, key)
 		}
 	}
-	c.keys.checkOrder()
-	return nil
+	return c.keys.checkSource()
+}
+
+// addRecordConflict adds a conflict about the source's records. While producers wait for the append, refusing
+// would make their records fail too. So the append then proceeds, and the undo fails at its end.
+func (a *appender) addRecordConflict(format string, args ...any) {
+	if a.held && !a.force {
+		addf(&a.Unreverted, format, args...)
+	} else {
+		addf(&a.Conflicts, format, args...)
+	}
 }
 
 // rejection is the error for a record that the target would reject.

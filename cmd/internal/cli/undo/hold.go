@@ -67,6 +67,14 @@ func (u *undoer) changeHold(ctx context.Context, name string, change changes.Hol
 	return err
 }
 
+func (u *undoer) isHeld(ctx context.Context, name string) (bool, error) {
+	_, err := changes.CallAny[any](ctx, u.client, changes.OpHold, changes.Target{Name: name, Hold: changes.HoldRenew, ValidateOnly: true})
+	if errors.Is(err, kerr.ProducerFenced) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 func (h *heldAppend) run(ctx context.Context) error {
 	// A broker responds once it knows of the hold.
 	if _, err := changes.CallAll[any](ctx, h.client, changes.OpHold, changes.Target{Name: h.name, Hold: changes.HoldStart}); err != nil {
@@ -83,9 +91,10 @@ func (h *heldAppend) run(ctx context.Context) error {
 		if err := h.prepare(ctx); err != nil {
 			return errors.Join(err, h.release(ctx))
 		}
+		h.prepare = nil // a retry may follow the exchange
 	}
 	if err := h.exchangeAndAppend(ctx); err != nil {
-		return fmt.Errorf("%w\nThe producers of %s stay held, to keep the order of their records. Repeat this command to release them", err, h.name)
+		return fmt.Errorf("%w\nThe producers of %s stay held, to keep the order of their records. To release them, remove the cause and repeat this command", err, h.name)
 	}
 	all, err := h.keptTopics(ctx, changes.KeptQuery{Live: true})
 	if err != nil {
@@ -159,6 +168,7 @@ func (h *heldAppend) inspectSources(ctx context.Context, part *undoer) (appender
 			}
 		}
 		if len(part.actions) == 0 {
+			h.Unreverted = append(h.Unreverted, slices.DeleteFunc(part.Unreverted, func(line string) bool { return slices.Contains(h.Unreverted, line) })...)
 			return appenders, nil
 		}
 		if err := part.runActions(ctx); err != nil {

@@ -27,6 +27,9 @@ var partitioners = map[string]partitioner{
 	},
 }
 
+// likeliestPartitioner is assumed if no key shows another one.
+const likeliestPartitioner = "murmur2"
+
 // keepNumbers is the value of --partitioner with which each record keeps its partition number.
 const keepNumbers = "keep"
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"odradek/broker/protocol/changes"
 )
 
 const (
@@ -34,15 +36,18 @@ type keyState struct {
 	spread, unordered bool
 }
 
-// keyPlacer finds the target's partition for each key of the source. A key goes where the target has it.
-// Only other keys need a partitioner.
+// keyPlacer finds the target's partition for each key of the source. A key goes where the target has it,
+// unless its producers have moved on to another partition. Only other keys need a partitioner.
+//
+// The target can't be read until the topics are exchanged, when it is too late to refuse. So every key
+// gets a partition, whatever the target holds.
 type keyPlacer struct {
 	*appender
 	partitions       int // of the target
 	sourcePartitions int
 	keys             map[string]*keyState
 	trackedBytes     int
-	// inUse names the partitioners of the target's producers or, unless certain is set, those that may be.
+	// inUse names the partitioners of the producers or, unless certain is set, those that may be.
 	inUse   []string
 	certain bool
 	// fallback places the keys that are not tracked. If it is nil, they keep their partition numbers.
@@ -102,19 +107,35 @@ func (p *keyPlacer) readTarget(ctx context.Context) (complete bool, err error) {
 	return complete, nil
 }
 
+// addSourcePartitioners adds the partitioners that the source shows. A target that has grown may have few
+// keys that were placed at its present size.
+func (p *keyPlacer) addSourcePartitioners() {
+	if p.sourcePartitions == 1 {
+		return
+	}
+	var sample []placement
+	for key, k := range p.keys {
+		sample = append(sample, placement{key, k.last})
+	}
+	switch names, certain := findPartitioners(sample, p.sourcePartitions); {
+	case certain && p.certain:
+		p.inUse = append(p.inUse, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(p.inUse, name) })...)
+	case certain || len(p.inUse) == 0:
+		p.inUse, p.certain = names, certain
+	}
+}
+
 // decide places the keys, and adds what contradicts that to the plan.
 func (p *keyPlacer) decide(ctx context.Context) error {
 	to := p.source.DisplacedFrom
-	if p.partitioner == keepNumbers && p.sourcePartitions > p.partitions {
-		return fmt.Errorf("the records can't keep their partition numbers, because %s has only %d of the %d partitions", to, p.partitions, p.sourcePartitions)
-	}
 	p.fallback = partitioners[p.partitioner]
 	if len(p.keys) > 0 && p.partitions > 1 {
 		complete, err := p.readTarget(ctx)
 		if err != nil {
 			return fmt.Errorf("read the keys of %s: %w", to, err)
 		}
-		if err := p.placeKeys(); err != nil {
+		p.addSourcePartitioners()
+		if err := p.placeKeys(ctx); err != nil {
 			return err
 		}
 		if !complete {
@@ -124,85 +145,86 @@ func (p *keyPlacer) decide(ctx context.Context) error {
 	return nil
 }
 
-// checkOrder adds a conflict if the order of a key's records in the source is unknown.
-func (p *keyPlacer) checkOrder() {
-	from, to := p.source.currentName(), p.source.DisplacedFrom
-	if unordered := p.keysWhere(func(k *keyState) bool { return k.unordered }); len(unordered) > 0 && p.partitioner != keepNumbers {
-		addf(&p.Conflicts, "The order of the records can't be determined for %s: they are in several partitions of %s, and their timestamps are equal or out of order.", describeKeys(unordered), from)
+// checkSource adds the conflicts that the source's keys show by themselves.
+func (p *keyPlacer) checkSource() error {
+	from, to, keeps := p.source.currentName(), p.source.DisplacedFrom, p.partitioner == keepNumbers
+	if keeps && p.sourcePartitions > p.partitions {
+		return fmt.Errorf("the records can't keep their partition numbers, because %s has only %d of the %d partitions", to, p.partitions, p.sourcePartitions)
+	}
+	if spread := p.keysWhere(func(k *keyState) bool { return k.spread }); len(spread) > 0 && keeps {
+		p.addRecordConflict("If the records keep their partition numbers, %s has %s in several partitions.", to, describeKeys(spread))
+	}
+	if unordered := p.keysWhere(func(k *keyState) bool { return k.unordered }); len(unordered) > 0 && !keeps {
+		p.addRecordConflict("The order of the records can't be determined for %s: they are in several partitions of %s, and their timestamps are equal or out of order.", describeKeys(unordered), from)
 	}
 	if p.trackedBytes > trackedBytesMax {
-		addf(&p.Conflicts, "%s has too many keys to check the order and the partition of each. Those after the first %d are placed like keys that %s does not have.", from, len(p.keys), to)
+		p.addRecordConflict("%s has too many keys to check the order and the partition of each. Those after the first %d are placed like keys that %s does not have.", from, len(p.keys), to)
 	}
+	return nil
 }
 
-func (p *keyPlacer) placeKeys() error {
-	to := p.source.DisplacedFrom
+func (p *keyPlacer) placeKeys(ctx context.Context) error {
+	to, equal := p.source.DisplacedFrom, p.sourcePartitions == p.partitions
 	if p.partitioner == keepNumbers {
-		split := p.keysWhere(func(k *keyState) bool {
-			return k.spread || len(k.homes) > 0 && !slices.Contains(k.homes, k.last)
-		})
-		if len(split) > 0 {
-			addf(&p.Conflicts, "If the records keep their partition numbers, %s has %s in several partitions.", to, describeKeys(split))
+		if split := p.keysWhere(func(k *keyState) bool { return len(k.homes) > 0 && !slices.Contains(k.homes, k.last) }); len(split) > 0 && !equal {
+			p.addRecordConflict("If the records keep their partition numbers, %s has %s in several partitions.", to, describeKeys(split))
 		}
 		addf(&p.Notes, "The records keep their partition numbers.")
 		return nil
 	}
-	var contradicted, unknown []string
-	confirmed, refuted := false, p.sourcePartitions != p.partitions
+	var unknown []string
+	confirmed, refuted := false, !equal
 	for key, k := range p.keys {
 		if len(k.homes) == 0 {
 			unknown = append(unknown, key)
-		} else if !p.placeKnown(key, k) {
-			contradicted = append(contradicted, key)
+		} else {
+			k.to = p.placeKnown(key, k)
 		}
 		confirmed, refuted = confirmed || len(k.homes) > 0, refuted || k.spread || len(k.homes) > 0 && k.to != k.last
 	}
-	if err := p.placeUnknown(unknown, confirmed && !refuted); err != nil {
+	if err := p.placeUnknown(ctx, unknown, confirmed && !refuted); err != nil {
 		return err
 	}
-	if len(contradicted) > 0 {
-		addf(&p.Conflicts, "%s has %s in several partitions, or in another one than its producers choose now. Each goes to a partition that has it, unless you choose with --partitioner.", to, describeKeys(contradicted))
-	}
-	if p.sourcePartitions == p.partitions && len(p.keysWhere(func(k *keyState) bool { return k.spread || k.to != k.last })) == 0 {
-		addf(&p.Notes, "The records keep their partition numbers, which agree with the keys of %s.", to)
+	if equal && len(p.keysWhere(func(k *keyState) bool { return k.spread || k.to != k.last })) == 0 {
+		addf(&p.Notes, "The records keep their partition numbers, as the producers of %s have chosen them.", to)
 		return nil
 	}
 	if p.fallback == nil && len(p.inUse) > 0 {
 		p.fallback = partitioners[p.inUse[0]]
 	}
-	note := fmt.Sprintf("%d keys go to the partition in which %s has them", len(p.keys)-len(unknown), to)
+	note := fmt.Sprintf("%d keys go to the partition in which %s has them, or to which their producers have moved them", len(p.keys)-len(unknown), to)
 	if len(unknown) > 0 {
-		note += fmt.Sprintf(", and %d others are placed by %s", len(unknown), cmp.Or(p.partitioner, strings.Join(p.inUse, " or ")))
+		note += fmt.Sprintf(", and %d others are placed by %s", len(unknown), cmp.Or(p.partitioner, strings.Join(p.inUse, " or "), "their partition numbers"))
 	}
 	addf(&p.Notes, "%s.", note)
 	return nil
 }
 
-// placeKnown places a key that the target has, and reports whether the evidence or the user settles that.
-func (p *keyPlacer) placeKnown(key string, k *keyState) bool {
-	choices := p.choices(key)
-	// The producers' choice identifies the current one of several homes.
+// placeKnown returns the partition for a key that the target has. If the target has grown, the key may be
+// in several partitions, or in one that its producers no longer choose. Its newer records then belong
+// where they write now, as if the topic had never been deleted.
+func (p *keyPlacer) placeKnown(key string, k *keyState) int32 {
+	choices, equal := p.choices(key), p.sourcePartitions == p.partitions
 	current := slices.DeleteFunc(slices.Clone(k.homes), func(home int32) bool { return !slices.Contains(choices, home) })
-	moved := len(current) == 0 && p.certain && p.sourcePartitions == p.partitions && slices.Contains(choices, k.last)
+	moved := len(current) == 0 && equal && slices.Contains(choices, k.last)
 	if len(current) == 0 {
 		current = k.homes
 	}
-	switch k.to = current[0]; {
+	switch {
 	case len(current) == 1 && !moved:
 	case p.partitioner != "":
-		k.to = p.fallback([]byte(key), p.partitions)
-	case p.sourcePartitions == p.partitions && slices.Contains(current, k.last):
-		k.to = k.last
-		return !k.spread
-	default:
-		return false
+		return p.fallback([]byte(key), p.partitions)
+	case moved || equal && slices.Contains(current, k.last):
+		return k.last
+	case len(choices) == 1:
+		return choices[0]
 	}
-	return true
+	return current[0]
 }
 
 // placeUnknown places the keys that the target lacks. agrees is set if the other keys all stay in their
 // partitions. Equal numbers of partitions alone prove nothing, because the source may have had fewer at first.
-func (p *keyPlacer) placeUnknown(keys []string, agrees bool) error {
+func (p *keyPlacer) placeUnknown(ctx context.Context, keys []string, agrees bool) error {
 	equal := p.sourcePartitions == p.partitions
 	var unexplained []string
 	for _, key := range keys {
@@ -217,13 +239,44 @@ func (p *keyPlacer) placeUnknown(keys []string, agrees bool) error {
 			unexplained = append(unexplained, key)
 		}
 	}
-	if len(unexplained) > 0 && !agrees {
-		return fmt.Errorf("%s lacks %s, and its other keys don't show their partitioner. Choose it with --partitioner: %s", p.source.DisplacedFrom, describeKeys(unexplained), partitionerChoices)
-	} else if len(unexplained) > 0 { // another partitioner is at work, and nothing shows that the source has grown
-		for _, key := range keys {
-			p.keys[key].to = p.keys[key].last
-		}
+	if len(unexplained) == 0 {
+		return nil
 	}
+	if fixed, err := p.hasFixedSize(ctx); err != nil {
+		return err
+	} else if !agrees && !(equal && fixed) {
+		return p.guess(unexplained)
+	}
+	for _, key := range keys { // another partitioner is at work
+		p.keys[key].to = p.keys[key].last
+	}
+	return nil
+}
+
+// hasFixedSize reports whether the history shows that the source has always had its number of partitions.
+func (p *keyPlacer) hasFixedSize(ctx context.Context) (bool, error) {
+	history, err := changes.Read(ctx, p.client, changes.Query{Kinds: []changes.Kind{changes.Topic}, Name: p.source.DisplacedFrom})
+	has := func(actions ...changes.Action) bool {
+		return slices.ContainsFunc(history.Changes, func(c changes.Change) bool { return c.TopicID == p.source.ID && slices.Contains(actions, c.Action) })
+	}
+	return has(changes.Create, changes.AutoCreate) && !has(changes.AddPartitions), err
+}
+
+// guess places keys whose partitioner is unknown, and makes the undo fail at its end. If no producer is
+// held yet, it fails now instead.
+func (p *keyPlacer) guess(keys []string) error {
+	doubt := fmt.Sprintf("%s lacks %s, and its other keys don't show their partitioner", p.source.DisplacedFrom, describeKeys(keys))
+	if !p.held {
+		return fmt.Errorf("%s. Choose it with --partitioner: %s", doubt, partitionerChoices)
+	}
+	name := likeliestPartitioner
+	if len(p.inUse) > 0 && !slices.Contains(p.inUse, name) {
+		name = p.inUse[0]
+	}
+	for _, key := range keys {
+		p.keys[key].to = partitioners[name]([]byte(key), p.partitions)
+	}
+	addf(&p.Unreverted, "%s. They are placed by %s, so a producer with another partitioner writes their later records elsewhere.", doubt, name)
 	return nil
 }
 

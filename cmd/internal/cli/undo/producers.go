@@ -37,7 +37,8 @@ const (
 func (u *undoer) checkPartitionCount(topic string, newer, restored int) {
 	if newer != restored {
 		addf(&u.Conflicts, "The newer %s has %d partitions, and the deleted one has %d. Running producers keep the former number for minutes, and would write keys to the wrong partitions. "+
-			"Stop all producers of %[1]s, add --force, and start them again afterwards.", topic, newer, restored)
+			"Stop all producers of %[1]s, add --force, and start them again afterwards. Keys that neither topic shows a partitioner for are placed by %[4]s, unless you add --partitioner.",
+			topic, newer, restored, likeliestPartitioner)
 	}
 }
 
@@ -84,16 +85,19 @@ func (u *undoer) findTransactionalProducers(ctx context.Context, topic string) {
 	}
 }
 
-// drain waits until the last writes to a held topic are acknowledged. A producer whose write the exchange
-// interrupts would send it to the restored topic too. drain fails if a producer that can't keep running
-// has started since the plan.
-func (u *undoer) drain(ctx context.Context, topic string) error {
+// drain waits until the last writes to the held topic that has t's name are acknowledged. A producer whose
+// write the exchange interrupts would send it to the restored topic too. drain fails if a producer or a
+// record has caused a conflict since the plan, because this is the last moment to refuse.
+func (u *undoer) drain(ctx context.Context, t *keptTopic) error {
 	pause.For(ctx, drainTime)
+	err := u.retrier.Do(ctx, u.client, nil, func() error { return u.checkReplicated(ctx, t.Name) })
+	if err != nil || u.force {
+		return err
+	}
 	now := u.newPart()
-	now.findTransactionalProducers(ctx, topic)
-	err := u.retrier.Do(ctx, u.client, nil, func() error { return u.checkReplicated(ctx, topic) })
-	if err = cmp.Or(err, now.checkProducers(ctx, topic, false)); err == nil && len(now.Conflicts) > 0 && !u.force {
-		return fmt.Errorf("%s was not replaced because of a conflict: %s", topic, now.Conflicts[0])
+	now.findTransactionalProducers(ctx, t.Name)
+	if err = now.previewAppend(ctx, t); err == nil && len(now.Conflicts) > 0 {
+		return fmt.Errorf("%s was not replaced because of a conflict: %s", t.Name, now.Conflicts[0])
 	}
 	return err
 }

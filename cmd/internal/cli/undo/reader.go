@@ -25,8 +25,16 @@ type reader struct {
 	uncommitted bool
 	// skips, unless it is nil, selects batches whose records are left out.
 	skips func(ctx context.Context, index int32, batch record.Batch) (bool, error)
+	// omitted holds further records that are left out.
+	omitted map[position]bool
 	// records holds those before next that the caller has not taken yet.
 	records []*kgo.Record
+}
+
+// position identifies a record of a topic.
+type position struct {
+	index  int32
+	offset int64
 }
 
 // fill reads until r.records has a record, or the partition has no more. It may be repeated after an error.
@@ -47,7 +55,7 @@ func (r *reader) advance(ctx context.Context) error {
 		records, next, err = r.read(ctx)
 	}
 	if err == nil {
-		r.records, r.next = slices.DeleteFunc(records, func(each *kgo.Record) bool { return each.Offset >= r.end }), next
+		r.records, r.next = slices.DeleteFunc(records, func(each *kgo.Record) bool { return each.Offset >= r.end || r.omitted[position{r.index, each.Offset}] }), next
 	}
 	return err
 }

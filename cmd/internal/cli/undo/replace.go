@@ -155,7 +155,7 @@ func (u *undoer) planOneReplace(ctx context.Context, t *keptTopic, held *heldApp
 	if described, err := u.describeTarget(ctx, metadata.FormatID(newer.TopicID), t.Name); err != nil || described.Mirror {
 		return false, err
 	}
-	held.prepare = func(ctx context.Context) error { return u.drain(ctx, t.Name) }
+	held.prepare = func(ctx context.Context) error { return u.drain(ctx, t) }
 	return true, u.previewAppend(ctx, t)
 }
 

@@ -9,17 +9,20 @@ import (
 	"odradek/broker/record"
 )
 
-// retrySearchOffsets is how far before the deletion the original of a retried batch is searched.
+// retrySearchOffsets is how far from the deletion a retry or its original is searched.
 const retrySearchOffsets = 100_000
 
-// retryFilter finds the batches of a newer topic that the restored one has too. The deletion has cut off
-// their acknowledgement, so their idempotent producer has sent them again.
+// retryFilter finds the records of a newer topic that the restored one has too. The deletion has cut off
+// their acknowledgement, so their producer has sent them again. Sequence numbers identify such batches. For
+// producers that have none, or have restarted them, see findResent.
 type retryFilter struct {
 	*appender
 	// producers holds the target's producers, by partition and ID.
 	producers kadm.DescribedProducersPartitions
 	// originals holds the last batches before the deletion, for the partitions that have been searched.
 	originals map[int32]map[batchID]bool
+	// resent holds the records of the source that repeat a failed write.
+	resent map[position]bool
 }
 
 // batchID is what a batch shares with its retries. A producer may use a sequence number again in
@@ -34,11 +37,15 @@ func identify(b record.Batch) batchID {
 	return batchID{b.ProducerID(), b.BaseTimestamp(), b.ProducerEpoch(), b.BaseSequence(), b.LastSequence()}
 }
 
-func (a *appender) newRetryFilter(ctx context.Context) (*retryFilter, error) {
+func (a *appender) newRetryFilter(ctx context.Context, starts, ends map[int32]kadm.ListedOffset) (*retryFilter, error) {
 	name := a.source.DisplacedFrom
 	described, err := kadm.NewClient(a.client).DescribeProducers(ctx, kadm.TopicsSet{name: nil})
 	described.EachPartition(func(p kadm.DescribedProducersPartition) { err = cmp.Or(err, p.Err) })
-	return &retryFilter{a, described[name].Partitions, map[int32]map[batchID]bool{}}, err
+	if err != nil {
+		return nil, err
+	}
+	resent, err := a.findResent(ctx, starts, ends)
+	return &retryFilter{a, described[name].Partitions, map[int32]map[batchID]bool{}, resent}, err
 }
 
 // isRetry reads the target only for a batch whose sequence number its producer had reached there. A

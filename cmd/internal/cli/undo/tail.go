@@ -81,7 +81,7 @@ func (c *copier) readTail(ctx context.Context) (others keySet, err error) {
 	}
 	unwritten := map[uint64][]*kgo.Record{}
 	for _, r := range c.chunk {
-		hash := c.fingerprint(r)
+		hash := c.target.fingerprint(r)
 		unwritten[hash] = append(unwritten[hash], r)
 	}
 	others, written := keySet{}, map[*kgo.Record]bool{}
@@ -95,7 +95,7 @@ func (c *copier) readTail(ctx context.Context) (others keySet, err error) {
 				return nil, err
 			}
 			for _, record := range r.records {
-				if hash := c.fingerprint(record); len(unwritten[hash]) > 0 {
+				if hash := c.target.fingerprint(record); len(unwritten[hash]) > 0 {
 					written[unwritten[hash][0]], unwritten[hash] = true, unwritten[hash][1:]
 				} else {
 					others.add(record.Key)
@@ -108,14 +108,14 @@ func (c *copier) readTail(ctx context.Context) (others keySet, err error) {
 }
 
 // fingerprint hashes what a record shares with its copy.
-func (c *copier) fingerprint(r *kgo.Record) uint64 {
+func (t *targetRules) fingerprint(r *kgo.Record) uint64 {
 	var hash maphash.Hash
 	hash.SetSeed(hashSeed)
 	fmt.Fprintf(&hash, "%d %d %s%s", len(r.Key), len(r.Value), r.Key, r.Value)
 	for _, h := range r.Headers {
 		fmt.Fprintf(&hash, "%d %d %s%s", len(h.Key), len(h.Value), h.Key, h.Value)
 	}
-	if !c.target.LogAppendTime {
+	if !t.LogAppendTime {
 		fmt.Fprint(&hash, r.Timestamp.UnixMilli())
 	}
 	return hash.Sum64()

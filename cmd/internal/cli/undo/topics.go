@@ -121,11 +121,46 @@ func (u *undoer) planResumption(ctx context.Context, selector string, restoring 
 	})
 }
 
+// finishedWithin is for how long after a restore a repeated --replace counts as a repetition.
+const finishedWithin = time.Hour
+
+// planFinished plans nothing if the selector names a topic that has recently got its name back, and still
+// has it. Otherwise it returns missing.
+func (u *undoer) planFinished(ctx context.Context, selector string, missing error) error {
+	pattern, err := cmdutil.TopicPattern("topic", selector)
+	if err != nil {
+		return err
+	}
+	history, err := changes.Read(ctx, u.client, changes.Query{Kinds: []changes.Kind{changes.Topic}, SinceMs: time.Now().Add(-finishedWithin).UnixMilli()})
+	if err != nil {
+		return err
+	}
+	names, err := u.topicNames(ctx)
+	if err != nil {
+		return err
+	}
+	var restored []string
+	for _, c := range history.Changes {
+		named := c.Action == changes.Restore || c.Action == changes.Rename
+		if named && names[c.TopicID] == c.Name && (c.TopicID == selector || pattern.MatchString(c.Name)) {
+			restored = append(restored, c.Name)
+		}
+	}
+	if len(restored) == 0 {
+		return missing
+	}
+	addf(&u.Steps, "Nothing is left to do: an earlier undo has restored %s.", strings.Join(slices.Compact(slices.Sorted(slices.Values(restored))), ", "))
+	return nil
+}
+
 func (u *undoer) planTopics(ctx context.Context, selector string) error {
 	topics, err := u.selectKept(ctx, selector)
 	if u.replace && (err == nil || errors.As(err, new(notKept))) {
 		if err := u.planResumption(ctx, selector, topics); err != nil || len(topics) == 0 && len(u.actions) > 0 {
 			return err
+		}
+		if len(topics) == 0 {
+			return u.planFinished(ctx, selector, err)
 		}
 	}
 	if err != nil {
