@@ -62,24 +62,20 @@ func TestMinISRFollowsATopicToAndFromTwoReplicas(t *testing.T) {
 	w.up(t, 1, 2, 3)
 	w.createOn(t, "t", 1, 2, 3)
 	resource := metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}
-	move := func(replicas ...int32) func(*Plan) {
-		return func(p *Plan) {
-			topic := p.Image().Topic("t")
-			c := p.change(topic, topic.Partition(0))
-			c.replicas, c.targetISR = replicas, replicas
-			p.commit(topic, 0, c)
-		}
-	}
+	start := func(replicas ...int32) { w.request(t, reassignment("t", replicas, true)) }
+	finish := func() { w.request(t, w.alter(1, "t", 1, 2, 3)) }
+	set := func(configs map[string]string) { w.decide(t, func(p *Plan) { p.setConfigs(resource, configs) }) }
 	for i, step := range []struct {
-		change func(*Plan)
+		change func()
 		want   [2]int
 	}{
-		{move(1, 2), [2]int{2, 1}},
-		{func(p *Plan) { p.setConfigs(resource, nil) }, [2]int{2, 1}},
-		{move(1, 2, 3), [2]int{3, 2}},
-		{func(p *Plan) { p.setConfigs(resource, map[string]string{minInsync: "2"}); move(1, 2)(p) }, [2]int{2, 2}},
+		{func() { start(1, 2); finish() }, [2]int{2, 1}},
+		{func() { set(nil) }, [2]int{2, 1}},
+		{func() { start(1, 2, 3) }, [2]int{3, 1}},
+		{finish, [2]int{3, 2}},
+		{func() { set(map[string]string{minInsync: "2"}); start(1, 2); finish() }, [2]int{2, 2}},
 	} {
-		w.decide(t, step.change)
+		step.change()
 		w.decide(t, (*Plan).FitMinISRs)
 		if got := w.replication(t); got != step.want {
 			t.Errorf("step %d: got the replicas and minimum %v, want %v", i, got, step.want)
