@@ -87,7 +87,7 @@ var excludedKeys = []patterns{
 	// It would reject the deletions and the changes of retention that plans make.
 	"deletion.protection.enable",
 	// These keys are not settings: the cluster or a command stores its own state in them.
-	"internal.replication.factor internal.placement.* mirror.paused",
+	"internal.replication.factor internal.min.insync.lowered internal.placement.* mirror.paused",
 	// Other generators choose these together with the clients and faults that depend on them.
 	"*num.partitions *.replication.factor *.min.isr min.insync.replicas unclean.leader.election.enable cleanup.policy",
 	"internal.segment.bytes auto.replica.rebalance.enable replica.rebalance.delay.ms offsets.retention.check.interval.ms",
