@@ -133,6 +133,8 @@
 //	          config resource: delegation tokens
 //	68        broker/metadata.resourceDefaults, since 0.9.0
 //	          config resource: the replication defaults of a new cluster
+//	69        broker/metadata.resourceFormerCredential, since 0.9.0
+//	          config resource: the credentials of rotated passwords
 //	72        broker/protocol/kept.resourceType, since 0.6.0
 //	          config resource: deleted topics
 //	73        broker/internal/history.typeGeneral, since 0.6.0

@@ -1,6 +1,7 @@
 package recordtext
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
@@ -129,6 +130,19 @@ func PartitionOf(line []byte) int32 {
 	return o.Partition
 }
 
+// withoutGoTypes names the field in a decoding error, instead of the Go type that it didn't fit.
+func withoutGoTypes(err error) error {
+	semantic, ok := errors.AsType[*json.SemanticError](err)
+	if !ok {
+		return err
+	}
+	cause := cmp.Or(semantic.Err, errors.New("unexpected type"))
+	if semantic.JSONPointer == "" {
+		return cause
+	}
+	return fmt.Errorf("%w (at %s)", cause, semantic.JSONPointer)
+}
+
 // FromJSON parses a record from a JSON object. All fields are optional, and the topic and offset
 // are ignored. readTime parses a timestamp that a person or a script has written.
 func FromJSON(line []byte, readTime func(string) (time.Time, error)) (*kgo.Record, Decoding, error) {
@@ -140,7 +154,7 @@ func FromJSON(line []byte, readTime func(string) (time.Time, error)) (*kgo.Recor
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, Decoding{}, errors.New("expected a complete JSON object")
 	default:
-		return nil, Decoding{}, fmt.Errorf("invalid JSON record: %w", err)
+		return nil, Decoding{}, fmt.Errorf("invalid JSON record: %w", withoutGoTypes(err))
 	}
 	if o.Error != "" {
 		return nil, Decoding{}, fmt.Errorf("the export lacks the record at offset %d: %s", o.Offset, o.Error)
