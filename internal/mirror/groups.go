@@ -107,6 +107,11 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 	stall.Progress(ctx)
 	positions, failed := map[string][]groupPosition{}, map[string]error{}
 	stopped, starts := l.stopped.Load(), l.logStarts()
+	if stopped != nil {
+		if err := stopped.commits.update(ctx); err != nil {
+			return v, err
+		}
+	}
 	var running []string
 	for _, name := range names {
 		if listed[name].HasMembers() {

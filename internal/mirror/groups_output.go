@@ -168,13 +168,14 @@ func (l *Link) takeCheckpoint(ctx context.Context, positions positionSet, round 
 	return c.reached, err
 }
 
-// outputEnds returns the source's end offsets in the topics that have a mirror or are about to get one.
+// outputEnds returns the source's end offsets in the topics that have a mirror or should have one.
 // It lists the topics again, because a service may have created its output since the round started.
 func (l *Link) outputEnds(ctx context.Context, round topicRound) (offsetSet, error) {
 	mirrored := setOf(round.mirrored)
 	topics, err := describeTopics(ctx, l.sourceClient, func(name string) bool {
 		reason := round.skipped[name]
-		return l.options.Selection.Topic(name) && (reason == nil || mirrored[name] || isTemporary(reason))
+		return l.options.Selection.Topic(name) && (reason == nil || mirrored[name] || isTemporary(reason) ||
+			errors.Is(reason, errExposed) || errors.Is(reason, follow.ErrRecreated))
 	}, config.MirrorSource, messageBytesKey)
 	if err == nil && l.stopped.Load() == nil {
 		err = l.checkNotSwitching(ctx, topics)

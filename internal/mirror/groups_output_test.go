@@ -116,6 +116,53 @@ func TestSwitchCopiesNoCommitWhoseOutputItRejects(t *testing.T) {
 	}
 }
 
+func TestRecreatedOutputHoldsPositionsBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startService(t, startSide)
+		_, err := m.source.admin.DeleteTopic(t.Context(), "invoices")
+		testutil.Must(t, err)
+		testutil.Must(t, m.source.CreateTopic("invoices", 1))
+		time.Sleep(10 * time.Second)
+		producer := m.source.connect()
+		defer producer.Close()
+		testutil.Must(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "invoices"}).FirstErr())
+		m.source.commitOffset("billing", "orders", 7)
+		run(t, m.source, m.target, ".*")
+		time.Sleep(20 * time.Second)
+		m.target.expectPosition("billing", "orders", 2)
+	})
+}
+
+func TestSwitchKeepsTheOffsetsOfTransactions(t *testing.T) {
+	for name, source := range map[string]features{"from odradek": {}, "from Kafka": {kafka: true}} {
+		t.Run(name, func(t *testing.T) {
+			inMigration(t, source, features{}, func(t *testing.T, m migration) {
+				ctx := t.Context()
+				m.source.appendValues("orders", "order", 10)
+				service, err := kgo.NewGroupTransactSession(append(m.source.client.Opts(),
+					kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.TransactionalID("billing"))...)
+				testutil.Must(t, err)
+				defer service.Close()
+				process := func() {
+					testutil.Must(t, service.PollRecords(ctx, 3).Err())
+					testutil.Must(t, service.Begin())
+					_, err := service.End(ctx, kgo.TryCommit)
+					testutil.Must(t, err)
+				}
+				process()
+				_, err = m.execute(mirror.SwitchOptions{}, func(step int) {
+					if step == 3 {
+						process()
+					}
+				})
+				testutil.Must(t, err)
+				m.target.expectPosition("billing", "orders", 6)
+			})
+		})
+	}
+}
+
 func TestPromotionFindsUncopiedTopicsAndOffsets(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
