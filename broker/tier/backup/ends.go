@@ -26,11 +26,17 @@ func (b *Backup) UploadedEnds() Ends {
 
 // WrittenEnds returns the offsets below which the groups of b had written all their output. Without
 // HasWritten, only a manual backup is known to have been followed by its uploads.
+//
+// The ends of a deleted topic are unknown if a newer one has its name. An undo appends that topic's
+// records to the deleted one, at offsets that b can't know.
 func (b *Backup) WrittenEnds() Ends {
-	ends := Ends{}
-	for _, t := range b.Topics {
+	ends, live := Ends{}, map[string]bool{}
+	for _, t := range b.Topics { // the deleted ones come last
+		if !t.Deleted() {
+			live[t.Name] = true
+		}
 		for _, p := range t.Partitions {
-			if !b.HasWritten && !b.Name.Manual() {
+			if !b.HasWritten && !b.Name.Manual() || t.Deleted() && live[t.Name] {
 				p.Written = unknownEnd
 			}
 			ends[t.ID] = append(ends[t.ID], p.Written)
