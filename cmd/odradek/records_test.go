@@ -26,6 +26,7 @@ func TestProduceAndConsume(t *testing.T) {
 		{line: "consume --topic small --offset @-1h --timeout-ms 500", want: "!new"},
 		{line: "produce --topic small --input json", input: binary, want: "line 1: partition 1: topic small has partitions 0 to 0", fails: true},
 		{line: "produce --topic t --reader-property parse.kex=true", want: `unknown property "parse.kex"`, fails: true},
+		{line: "produce --topic t --input json", input: "[{}]\n", want: "line 1: invalid JSON record: expected one JSON object on each line", fails: true},
 		{line: "produce --topic t --input json", input: "{\"value\": 1}\n", want: "line 1: invalid JSON record: a key or value must be a string", fails: true},
 		{line: "consume --topic t --offset x", want: "earliest, latest, an offset, -N or @TIME", fails: true},
 		{line: "consume --topic t --value-deserializer org.apache.kafka.common.serialization.LongDeserializer --partition 0" + all + "1", want: "offset 0: the value has 2 bytes", fails: true},

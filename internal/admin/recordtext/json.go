@@ -136,11 +136,10 @@ func withoutGoTypes(err error) error {
 	if !ok {
 		return err
 	}
-	cause := cmp.Or(semantic.Err, errors.New("unexpected type"))
 	if semantic.JSONPointer == "" {
-		return cause
+		return errors.New("expected one JSON object on each line")
 	}
-	return fmt.Errorf("%w (at %s)", cause, semantic.JSONPointer)
+	return fmt.Errorf("%w (at %s)", cmp.Or(semantic.Err, errors.New("unexpected type")), semantic.JSONPointer)
 }
 
 // FromJSON parses a record from a JSON object. All fields are optional, and the topic and offset
