@@ -36,7 +36,7 @@ func TestClusterNodeCommands(t *testing.T) {
 		want      string
 	}{
 		{"balance", 0, "the cluster is balanced: nothing had to be moved"},
-		{"drain 1 --yes", 2, "not possible: t-0 needs 1 node(s) for its replicas, and without node 1 there are only 0"},
+		{"drain 1 --yes", 2, "not possible: no replica can move, but odradek cluster maintenance 1 moves only the leaderships: t-0 needs 1 node(s) for its replicas, and without node 1 there are only 0"},
 		{"drain 7", 2, "node 7 is not in the cluster"},
 		{"drain one", 2, "invalid node ID"},
 		{"drain 1 --throttle fast", 2, "must be a positive size"},

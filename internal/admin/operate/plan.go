@@ -203,7 +203,7 @@ func (pl *planner) addMoves(ctx context.Context, plan *Plan) error {
 		return refuse("%s", reasons(plan.Stuck))
 	}
 	if len(plan.Stuck) > 0 && len(moves.Moves) == 0 {
-		return refuse("%s. To move only the leaderships, run odradek cluster maintenance %d", reasons(plan.Stuck), plan.Node)
+		return refuse("no replica can move, but odradek cluster maintenance %d moves only the leaderships: %s", plan.Node, reasons(plan.Stuck))
 	}
 	if err != nil {
 		return err
