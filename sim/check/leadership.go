@@ -114,7 +114,7 @@ func (o *Offices) requestsElection(at clock.Time, line guest.Line) bool {
 	return slices.ContainsFunc(o.steps, func(s chaos.ActivityStep) bool {
 		return clock.Time(s.At) <= at && (s.Do == chaos.ActElect && s.Topics[0] == line.Topic && s.Partition == int(line.Partition) ||
 			s.Do == chaos.ActDrain && slices.Contains(line.Replicas, int32(s.Nodes[0])) ||
-			s.Do == chaos.ActMaintain && line.Replicas[0] == int32(s.Nodes[0]))
+			s.Do == chaos.ActMaintain && slices.Index(line.Replicas, int32(s.Nodes[0])) == 0)
 	})
 }
 

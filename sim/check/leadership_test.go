@@ -85,6 +85,8 @@ func TestOperatorMayElectThePreferredLeader(t *testing.T) {
 		"another partition":       {chaos.ActivityStep{At: 20, Partition: 1}, 1, 1},
 		"a drain of a replica":    {chaos.ActivityStep{At: 20, Do: chaos.ActDrain, Nodes: []int{2}}, 1, 0},
 		"a drain of another node": {chaos.ActivityStep{At: 20, Do: chaos.ActDrain, Nodes: []int{4}}, 1, 1},
+		"after a maintenance":     {chaos.ActivityStep{At: 20, Do: chaos.ActMaintain, Nodes: []int{1}}, 1, 0},
+		"another's maintenance":   {chaos.ActivityStep{At: 20, Do: chaos.ActMaintain, Nodes: []int{2}}, 1, 1},
 	} {
 		var found reported
 		test.step.Do, test.step.Topics = cmp.Or(test.step.Do, chaos.ActElect), []string{"t"}
