@@ -296,7 +296,10 @@ func deleteRule(c *call) (*change, error) {
 	if err != nil {
 		return nil, err
 	}
-	rules, _ := c.rules() // A user who may not list ACLs may not delete them either.
+	rules, err := c.rules()
+	if err != nil {
+		return nil, err
+	}
 	if c.locksOut(rules, slices.DeleteFunc(slices.Clone(rules), func(r rule) bool { return r == params.Rule })) {
 		return nil, errLocksOut
 	}

@@ -139,6 +139,44 @@ func TestMoveToFewerReplicasWarns(t *testing.T) {
 	}
 }
 
+func TestDeletionPreviewsSayWhatIsAtStake(t *testing.T) {
+	cluster := brokertest.Start(t, brokertest.Nodes(3), brokertest.Topic("_schemas", 1, "cleanup.policy=compact"))
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()[0]))
+	testutil.Must(t, err)
+	defer client.Close()
+	testutil.Must(t, admintest.CreateTopic(t.Context(), client, admintest.AssignedTopic("orders", [][]int32{{3}})))
+	testutil.Must(t, cluster.Node(3).Shutdown())
+	b := serve(t, Options{Cluster: fakeCluster{cluster, true}})()
+	b.call("POST", "login", struct{}{}, nil)
+	testutil.Eventually(t, "the records of an offline topic to be previewed as unknown", func() bool {
+		_, shown := b.do("POST", "api/preview", `{"kind":"delete topic","name":"orders"}`)
+		return strings.Contains(shown, "an unknown number")
+	})
+	shown := b.preview(params{"kind": "delete topic", "name": "_schemas"})
+	if len(shown.Warnings) != 1 || !strings.Contains(shown.Warnings[0], "schema registry") || !strings.HasSuffix(shown.Undo, "--execute") {
+		t.Errorf("got %+v, want a warning about the registry, and a complete undo command", shown)
+	}
+}
+
+func TestShiftThatSkipsNoRecordWarns(t *testing.T) {
+	cluster := brokertest.Start(t, brokertest.Topic("orders", 1))
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()...), kgo.TransactionalID("shop"), kgo.DefaultProduceTopic("orders"))
+	testutil.Must(t, err)
+	defer client.Close()
+	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+		testutil.Must(t, client.BeginTransaction())
+		testutil.Must(t, client.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
+		testutil.Must(t, client.EndTransaction(t.Context(), outcome))
+	}
+	b := serve(t, Options{Cluster: fakeCluster{cluster, true}})()
+	b.call("POST", "login", struct{}{}, nil)
+	b.confirm(params{"kind": "set offsets", "group": "billing", "topic": "orders", "to": "earliest"})
+	warnings := b.preview(params{"kind": "set offsets", "group": "billing", "to": "shift", "offset": 1}).Warnings
+	if !strings.Contains(strings.Join(warnings, " "), "the next one is at offset 2") {
+		t.Errorf("got the warnings %q, want one that names the next committed record", warnings)
+	}
+}
+
 func TestMoveIsListed(t *testing.T) {
 	cluster := brokertest.Start(t, brokertest.Nodes(3))
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()[0]))

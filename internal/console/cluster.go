@@ -258,7 +258,10 @@ func movePartition(c *call) (*change, error) {
 
 func (c *call) fewerReplicasWarnings(topic string, replicas int) []string {
 	warnings := []string{"The partition keeps only " + english.Plural(replicas, "replica", "") + ", and so survives fewer failures."}
-	settings, _ := c.settings(kmsg.ConfigResourceTypeTopic, topic) // They need a further permission.
+	settings, err := c.settings(kmsg.ConfigResourceTypeTopic, topic)
+	if err != nil { // They need a further permission.
+		return append(warnings, "That may be fewer than its min.insync.replicas, which can't be read.")
+	}
 	for _, s := range settings {
 		if required, _ := strconv.Atoi(s.Value); s.Key == "min.insync.replicas" && required > replicas {
 			warnings = append(warnings, "That is fewer than its min.insync.replicas of "+s.Value+".")
@@ -287,7 +290,14 @@ func electLeaders(c *call) (*change, error) {
 		return nil, httpError(http.StatusConflict, "Every partition is led by its preferred leader, or that one is not in sync.")
 	}
 	planned.apply = func(c *call) error {
-		_, err := c.admin.ElectLeaders(c.Context(), kadm.ElectPreferredReplica, partitions)
+		results, err := c.admin.ElectLeaders(c.Context(), kadm.ElectPreferredReplica, partitions)
+		for topic, each := range results {
+			for index, result := range each {
+				if err == nil && result.Err != nil && !errors.Is(result.Err, kerr.ElectionNotNeeded) {
+					err = httpError(http.StatusConflict, fmt.Sprintf("Not all leaders were elected. %s, partition %d: %s", topic, index, explain(result.Err).Text))
+				}
+			}
+		}
 		return err
 	}
 	return planned, nil

@@ -221,6 +221,9 @@ func setOffsets(c *call) (*change, error) {
 			if p.Committed < 0 {
 				return 0, httpError(http.StatusConflict, "The group has no offset to shift in this partition.")
 			}
+			if next := skip.Missed(c.Context(), c.client, p, *params.Offset); next >= 0 {
+				skipWarnings = append(skipWarnings, fmt.Sprintf("%s-%d: this skips no committed record, because the next one is at offset %d.", p.Topic, p.Partition, next))
+			}
 			return p.Committed + *params.Offset, nil
 		case "skip":
 			after, err := skip.Offset(c.Context(), c.client, p)

@@ -105,6 +105,10 @@ func deleteTopic(c *call) (*change, error) {
 	if err := c.countRecords(rows); err != nil {
 		return nil, err
 	}
+	records := "an unknown number, because a partition is unavailable"
+	if rows[0].Records >= 0 {
+		records = english.Plural(int(rows[0].Records), "record", "")
+	}
 	var warnings []string
 	if t.Topic == metadata.SchemasTopic {
 		warnings = append(warnings, "The schema registry stores all schemas in this topic. Without them, records that have a schema can't be decoded.")
@@ -115,7 +119,7 @@ func deleteTopic(c *call) (*change, error) {
 		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true, Topic: t.Topic, Warnings: warnings,
 		basis:   fmt.Sprint(t.ID, len(t.Partitions), rows[0].Records > 0), // a topic in use keeps growing
 		Undo:    undoHint(c, "While the cluster keeps the topic, by default for an hour, this restores it: odradek undo --replace --topic "+t.Topic+" --execute"),
-		Effects: []effect{{What: "Partitions", Before: english.Plural(len(t.Partitions), "partition", "")}, {What: "Records", Before: english.Plural(int(max(rows[0].Records, 0)), "record", "")}},
+		Effects: []effect{{What: "Partitions", Before: english.Plural(len(t.Partitions), "partition", "")}, {What: "Records", Before: records}},
 		apply: func(c *call) error {
 			responses, err := c.admin.DeleteTopics(c.Context(), t.Topic)
 			if err != nil {

@@ -45,3 +45,15 @@ func Warning(p groups.Place, after int64) string {
 	return fmt.Sprintf("%s-%d: this skips the record at offset %d, because the group's offset %d was compacted, aborted or a transaction marker",
 		p.Topic, p.Partition, after-1, p.Committed)
 }
+
+// Missed returns the offset of the group's next record if a shift moves forward, but not past that
+// record, and otherwise -1. A shift must also work where records can't be read, so errors are ignored.
+func Missed(ctx context.Context, client *kgo.Client, p groups.Place, shift int64) int64 {
+	if shift <= 0 {
+		return -1
+	}
+	if after, err := Offset(ctx, client, p); err == nil && shift < after-p.Committed {
+		return after - 1
+	}
+	return -1
+}

@@ -225,7 +225,10 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 			if p.Committed < 0 {
 				return 0, errors.New("the group has no committed offset to shift")
 			}
-			o.warnOfEmptyShift(ctx, client, p)
+			if next := skip.Missed(ctx, client, p, o.shift); next >= 0 {
+				fmt.Fprintf(o.stderr, "odradek: warning: %s-%d: --shift-by %d skips no committed record, because the next one is at offset %d; use --skip-record\n",
+					p.Topic, p.Partition, o.shift, next)
+			}
 			return p.Committed + o.shift, nil
 		case "skip-record":
 			after, err := skip.Offset(ctx, client, p)
@@ -246,18 +249,6 @@ func (o *resetOptions) offsets(ctx context.Context, client *kgo.Client, g groups
 		fmt.Fprintln(o.stderr, "odradek: warning:", warning)
 	}
 	return next, nil
-}
-
-// warnOfEmptyShift warns if --shift-by moves forward, but not past the next record. A shift must
-// also work where records can't be read, so errors are ignored.
-func (o *resetOptions) warnOfEmptyShift(ctx context.Context, client *kgo.Client, p groups.Place) {
-	if o.shift <= 0 {
-		return
-	}
-	if after, err := skip.Offset(ctx, client, p); err == nil && o.shift < after-p.Committed {
-		fmt.Fprintf(o.stderr, "odradek: warning: %s-%d: --shift-by %d skips no committed record, because the next one is at offset %d; use --skip-record\n",
-			p.Topic, p.Partition, o.shift, after-1)
-	}
 }
 
 // partitions returns the selected partitions by topic. An empty set selects all partitions of the
