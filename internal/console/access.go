@@ -38,7 +38,7 @@ func listUsers(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, search := []userRow{}, strings.ToLower(c.text("search"))
+	rows, search := []userRow{}, c.searched()
 	for _, u := range resp.Sorted() {
 		if !strings.Contains(strings.ToLower(u.User), search) {
 			continue
@@ -92,6 +92,9 @@ func setPassword(c *call) (*change, error) {
 	planned := &change{Title: "Change the password of " + params.User, Confirm: "Change", Effects: []effect{{"Password", "the current password", "the password that you entered"}}}
 	planned.Warnings = []string{fmt.Sprintf("Connections with the current password are closed after %.0f minutes.", sasl.PasswordGrace.Minutes())}
 	if len(existing) == 0 {
+		if strings.TrimSpace(params.User) != params.User {
+			return nil, fieldError("user", "The name must not start or end with a space.")
+		}
 		existing = []kadm.ScramMechanism{mechanisms[0].number}
 		planned.Title, planned.Confirm = "Add user "+params.User, "Add"
 		planned.Effects = []effect{{What: "User " + params.User, After: "can log in with " + mechanisms[0].name}}
@@ -204,7 +207,7 @@ func listRules(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	search := strings.ToLower(c.text("search"))
+	search := c.searched()
 	rows = slices.DeleteFunc(rows, func(r rule) bool { return !strings.Contains(strings.ToLower(r.String()), search) })
 	slices.SortFunc(rows, func(a, b rule) int { return strings.Compare(a.String(), b.String()) })
 	return paginate(c, rows, ruleOrders), nil
@@ -221,26 +224,23 @@ func (r rule) parse() (creation kmsg.CreateACLsRequestCreation, err error) {
 	if r.Prefixed {
 		creation.ResourcePatternType = kmsg.ACLResourcePatternTypePrefixed
 	}
-	badRequest := func(text string, values ...any) error {
-		return httpError(http.StatusBadRequest, fmt.Sprintf(text, values...))
-	}
 	if creation.ResourceType, err = kmsg.ParseACLResourceType(r.Resource); err != nil {
-		return creation, badRequest("Unknown resource type %q.", r.Resource)
+		return creation, fieldError("resource", "Unknown resource type %q.", r.Resource)
 	}
 	if creation.Operation, err = kmsg.ParseACLOperation(r.Operation); err != nil {
-		return creation, badRequest("Unknown operation %q.", r.Operation)
+		return creation, fieldError("operation", "Unknown operation %q.", r.Operation)
 	}
 	if creation.ResourceType == kmsg.ACLResourceTypeCluster {
 		creation.ResourceName = acl.ClusterName
 	}
 	if _, ok := acl.ParsePrincipal(r.Principal); !ok {
-		return creation, badRequest("The principal must have a type and a name, such as User:ann, got %q.", r.Principal)
+		return creation, fieldError("principal", "The principal must have a type and a name, such as User:ann, got %q.", r.Principal)
 	}
 	if _, ok := acl.ParseHost(creation.Host); !ok && creation.Host != "*" {
-		return creation, badRequest("The host must be an address, a range such as 10.0.0.0/8, or *, got %q.", r.Host)
+		return creation, fieldError("host", "The host must be an address, a range such as 10.0.0.0/8, or *, got %q.", r.Host)
 	}
 	if creation.ResourceName == "" {
-		return creation, badRequest("Enter the name of the %s, or * for all.", r.Resource)
+		return creation, fieldError("name", "Enter the name of the %s, or * for all.", r.Resource)
 	}
 	return creation, nil
 }
@@ -254,7 +254,7 @@ func addRule(c *call) (*change, error) {
 	principal, isPrincipal := acl.ParsePrincipal(params.Rule.Principal)
 	principal.Type, principal.Name = strings.TrimSpace(principal.Type), strings.TrimSpace(principal.Name)
 	if isPrincipal && principal.Name == "" {
-		return nil, httpError(http.StatusBadRequest, "Enter the principal's name, as in User:ann, or User:* for all.")
+		return nil, fieldError("principal", "Enter the principal's name, as in User:ann, or User:* for all.")
 	} else if isPrincipal {
 		params.Rule.Principal = principal.String()
 	}

@@ -98,11 +98,12 @@ var routes = map[string]handler{
 type problem struct {
 	status int
 	Text   string `json:"error"`
+	Field  string `json:"field,omitempty"` // the input whose value is wrong
 }
 
 func (p *problem) Error() string { return p.Text }
 
-func httpError(status int, text string) error { return &problem{status, text} }
+func httpError(status int, text string) error { return &problem{status: status, Text: text} }
 
 func reply(w http.ResponseWriter, status int, response any) {
 	w.Header().Set("Content-Type", "application/json")
@@ -196,7 +197,7 @@ func (c *Console) dispatch(w http.ResponseWriter, r *http.Request, h handler) (a
 // text returns a query parameter.
 func (c *call) text(name string) string { return c.URL.Query().Get(name) }
 
-// number returns a numeric query parameter, or 0 if it is missing or invalid.
+// number returns a query parameter that the page sets for paging, or 0 if it is missing or invalid.
 func (c *call) number(name string) int64 {
 	n, _ := strconv.ParseInt(c.text(name), 10, 64)
 	return n
@@ -234,10 +235,10 @@ func explain(err error) *problem {
 		return p
 	}
 	if rejection, ok := errors.AsType[*web.Error](err); ok {
-		return &problem{rejection.Status, rejection.Reason}
+		return &problem{status: rejection.Status, Text: rejection.Reason}
 	}
 	if condition, ok := errors.AsType[*broker.ConditionError](err); ok {
-		return &problem{http.StatusUnauthorized, "You can't log in from here: " + condition.Error() + "."}
+		return &problem{status: http.StatusUnauthorized, Text: "You can't log in from here: " + condition.Error() + "."}
 	}
 	status, text := http.StatusBadGateway, err.Error()
 	is := func(all ...error) bool {
@@ -261,5 +262,5 @@ func explain(err error) *problem {
 	case errors.As(err, new(*kerr.Error)):
 		status = http.StatusConflict
 	}
-	return &problem{status, text}
+	return &problem{status: status, Text: text}
 }

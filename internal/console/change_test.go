@@ -64,9 +64,7 @@ func TestDeletingRecordsNeedsTheTopicsName(t *testing.T) {
 	if shown.Topic != "" || shown.Effects[0].After != "2592000000 (30 days)" {
 		t.Errorf("a longer retention is previewed as %+v", shown)
 	}
-	for _, ms := range []int64{-61_000_000_000_000, -1, 0} {
-		b.expectRejected(409, "no records to delete", params{"kind": "delete records", "name": "orders", "time": ms})
-	}
+	b.expectRejected(409, "no records to delete", params{"kind": "delete records", "name": "orders", "time": "1970-01-01"})
 	if n := b.orders(); n != 3 {
 		t.Errorf("%d records remain, want 3", n)
 	}
@@ -131,7 +129,7 @@ func TestMoveToFewerReplicasWarns(t *testing.T) {
 	b := serve(t, Options{Cluster: fakeCluster{cluster, true}})()
 	b.call("POST", "login", struct{}{}, nil)
 	move := func(replicas ...int) params {
-		return params{"kind": "move partition", "topic": "orders", "replicas": replicas}
+		return params{"kind": "move partition", "topic": "orders", "partition": 0, "replicas": replicas}
 	}
 	b.expectRejected(400, "Enter the IDs", move())
 	if warnings := b.preview(move(1)).Warnings; len(warnings) != 2 || !strings.Contains(warnings[1], "min.insync.replicas of 2") {

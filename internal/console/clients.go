@@ -20,8 +20,9 @@ func listClients(c *call) (any, error) {
 	if err := query.Check(); err != nil {
 		return nil, httpError(http.StatusBadRequest, err.Error())
 	}
-	if c.text("node") != "" {
-		query.Brokers = []int32{int32(c.number("node"))}
+	var err error
+	if query.Brokers, err = c.input("node").ids("node"); err != nil {
+		return nil, err
 	}
 	loads, err := query.Run(c.Context(), c.client)
 	var page clientList
@@ -31,7 +32,7 @@ func listClients(c *call) (any, error) {
 		}
 		page.Missing = err.Error()
 	}
-	search := strings.ToLower(c.text("search"))
+	search := c.searched()
 	page.list = paginate(c, slices.DeleteFunc(loads, func(l operate.ClientLoad) bool {
 		return !strings.Contains(strings.ToLower(l.ClientID+"\n"+l.User+"\n"+l.Host), search)
 	}), operate.ClientOrders)

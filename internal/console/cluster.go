@@ -69,18 +69,18 @@ func describeCluster(c *call) (any, error) {
 
 // describeNode returns a broker's configuration. The broker hides sensitive values.
 func describeNode(c *call) (any, error) {
-	id, err := strconv.ParseInt(c.text("id"), 10, 32)
+	id, err := c.input("id").id("id")
 	if err != nil {
-		return nil, httpError(http.StatusBadRequest, fmt.Sprintf("The node's ID must be a number, got %q.", c.text("id")))
+		return nil, err
 	}
 	metadata, err := c.admin.BrokerMetadata(c.Context())
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(metadata.Brokers.NodeIDs(), int32(id)) {
+	if !slices.Contains(metadata.Brokers.NodeIDs(), id) {
 		return nil, httpError(http.StatusNotFound, fmt.Sprintf("Node %d is not a running broker of this cluster, so its configuration can't be shown.", id))
 	}
-	return c.settings(kmsg.ConfigResourceTypeBroker, strconv.FormatInt(id, 10))
+	return c.settings(kmsg.ConfigResourceTypeBroker, fmt.Sprint(id))
 }
 
 // member is a member of the metadata quorum. Unknown numbers are -1.
@@ -209,51 +209,68 @@ func nodesText(ids []int32) string {
 func movePartition(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		Topic     string
-		Partition int32
-		Replicas  []int32 // the first is the preferred leader
+		Partition input
+		Replicas  input // the first is the preferred leader
 		Cancel    bool
 	}](c)
 	if err != nil {
 		return nil, err
 	}
-	if params.Cancel != (len(params.Replicas) == 0) {
-		return nil, httpError(http.StatusBadRequest, "Enter the IDs of the target nodes.")
-	}
-	found, err := c.admin.Metadata(c.Context(), params.Topic)
-	if err == nil {
-		err = found.Topics[params.Topic].Err
-	}
+	t, err := c.topic(params.Topic)
 	if err != nil {
 		return nil, err
 	}
-	p, exists := found.Topics[params.Topic].Partitions[params.Partition]
-	for i, id := range params.Replicas {
-		if !slices.Contains(found.Brokers.NodeIDs(), id) || slices.Contains(params.Replicas[:i], id) {
-			return nil, httpError(http.StatusBadRequest, fmt.Sprintf("Node %d is not running, or is listed twice.", id))
+	index, err := params.Partition.partition("partition", t)
+	if err != nil {
+		return nil, err
+	}
+	var replicas []int32
+	if !params.Cancel {
+		if replicas, err = c.targetNodes(params.Replicas); err != nil {
+			return nil, err
 		}
 	}
-	if !exists {
-		return nil, httpError(http.StatusBadRequest, fmt.Sprintf("The topic has no partition %d.", params.Partition))
-	}
-	name := fmt.Sprintf("%s, partition %d", params.Topic, params.Partition)
-	planned := &change{Title: "Move " + name, Confirm: "Move", Effects: []effect{{"Replicas", nodesText(p.Replicas), nodesText(params.Replicas)}}}
+	p := t.Partitions[index]
+	name := fmt.Sprintf("%s, partition %d", params.Topic, index)
+	planned := &change{Title: "Move " + name, Confirm: "Move", Effects: []effect{{"Replicas", nodesText(p.Replicas), nodesText(replicas)}}}
 	if params.Cancel {
 		planned.Title, planned.Confirm, planned.Effects[0].After = "Cancel the move of "+name, "Cancel the move", "the replicas before the move"
-	} else if len(params.Replicas) < len(p.Replicas) {
-		planned.Warnings = c.fewerReplicasWarnings(params.Topic, len(params.Replicas))
+	} else if len(replicas) < len(p.Replicas) {
+		planned.Warnings = c.fewerReplicasWarnings(params.Topic, len(replicas))
 	}
 	planned.apply = func(c *call) error {
 		var req kadm.AlterPartitionAssignmentsReq
 		if params.Cancel {
-			req.CancelAssign(params.Topic, params.Partition)
+			req.CancelAssign(params.Topic, index)
 		} else {
-			req.Assign(params.Topic, params.Partition, params.Replicas)
+			req.Assign(params.Topic, index, replicas)
 		}
 		responses, err := c.admin.AlterPartitionAssignments(c.Context(), req)
 		responses.Each(func(a kadm.AlterPartitionAssignmentsResponse) { err = cmp.Or(err, brokerError(a.Err, a.ErrMessage)) })
 		return err
 	}
 	return planned, nil
+}
+
+// targetNodes parses the replicas of a move.
+func (c *call) targetNodes(in input) ([]int32, error) {
+	if in.isEmpty() {
+		return nil, fieldError("replicas", "Enter the IDs of the target nodes.")
+	}
+	ids, err := in.ids("replicas")
+	if err != nil {
+		return nil, err
+	}
+	running, err := c.admin.BrokerMetadata(c.Context())
+	if err != nil {
+		return nil, err
+	}
+	for i, id := range ids {
+		if !slices.Contains(running.Brokers.NodeIDs(), id) || slices.Contains(ids[:i], id) {
+			return nil, fieldError("replicas", "Node %d is not running, or is listed twice.", id)
+		}
+	}
+	return ids, nil
 }
 
 func (c *call) fewerReplicasWarnings(topic string, replicas int) []string {

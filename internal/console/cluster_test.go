@@ -101,7 +101,7 @@ func TestOverviewFindingsAndPartitionMoves(t *testing.T) {
 		return partitions.Rows[0].Leader == 3-preferred
 	})
 	b.expectRejected(409, "led by its preferred leader", map[string]any{"kind": "elect leaders"})
-	b.expectRejected(400, "Node 7 is not running", map[string]any{"kind": "move partition", "topic": "orders", "replicas": []int32{7}})
+	b.expectRejected(400, "Node 7 is not running", map[string]any{"kind": "move partition", "topic": "orders", "partition": 0, "replicas": []int32{7}})
 	var moves list[moveRow]
 	b.call("GET", "moves", nil, &moves)
 	if moves.Total != 0 {

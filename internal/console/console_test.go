@@ -272,7 +272,7 @@ func TestChangesApplyOnlyAfterConfirmation(t *testing.T) {
 	visit := serve(t, Options{Cluster: fakeCluster{cluster: cluster}})
 	admin, bob := visit().logIn("admin"), visit().logIn("bob")
 
-	create := map[string]any{"kind": "create topic", "name": "orders", "partitions": 2, "replicas": -1, "settings": map[string]string{"retention.ms": "1000000"}}
+	create := map[string]any{"kind": "create topic", "name": "orders", "partitions": 2, "settings": "retention.ms=1000000"}
 	var shown change
 	admin.call("POST", "preview", create, &shown)
 	if shown.Title != "Create topic orders" || len(shown.Effects) != 3 || shown.Effects[0] != (effect{What: "Partitions", After: "2"}) {
@@ -290,7 +290,7 @@ func TestChangesApplyOnlyAfterConfirmation(t *testing.T) {
 	}
 
 	for i := range 10 {
-		preview := admin.confirm(map[string]any{"kind": "produce", "topic": "orders", "partition": i % 2, "key": formData{"text", "k"}, "value": formData{"json", fmt.Sprintf(`{"n":%d}`, i)}, "headers": [][2]string{{"h", "v"}}})
+		preview := admin.confirm(map[string]any{"kind": "produce", "topic": "orders", "partition": i % 2, "key": formData{"text", "k"}, "value": formData{"json", fmt.Sprintf(`{"n":%d}`, i)}, "headers": []string{"h: v"}})
 		if preview.Effects[2].After != `7 bytes: {"n":`+fmt.Sprint(i)+`}` {
 			t.Errorf("effects = %+v, want the JSON value with its size", preview.Effects)
 		}

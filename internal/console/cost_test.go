@@ -27,7 +27,7 @@ import (
 
 // Samples are valid requests that set every field. The test makes one field at a time extreme.
 const (
-	sampleQuery  = "name=t&topic=t&id=1&part=value"
+	sampleQuery  = "name=t&topic=t&id=1&part=value&partition=0&offset=0"
 	sampleSearch = `{"topic":"t","partitions":[0],"from":"offset","offset":0,"time":1,"limit":1,"filter":{"in":"","text":"a","field":"","equals":""}}`
 	sampleRule   = `{"rule":{"principal":"User:u","host":"*","operation":"read","resource":"topic","name":"t"}}`
 
@@ -43,12 +43,12 @@ var consoleSamples = map[string]string{
 	"callback": `{"state":"s","code":"c","error":"e"}`, "preview": `{"kind":"k"}`, "apply": `{"id":"i"}`,
 	"records": sampleSearch, "add rule": sampleRule, "delete rule": sampleRule,
 
-	"create topic":      `{"name":"new","partitions":1,"replicas":1,"settings":{"retention.ms":"1"}}`,
+	"create topic":      `{"name":"new","partitions":1,"replicas":1,"settings":"retention.ms=1"}`,
 	"delete topic":      `{"name":"t"}`,
 	"set topic":         `{"name":"t","settings":{"retention.ms":"1"}}`,
 	"add partitions":    `{"name":"t","partitions":2}`,
-	"delete records":    `{"name":"t","time":1}`,
-	"produce":           `{"topic":"t","partition":0,"key":{"kind":"text","text":"k"},"value":{"kind":"text","text":"v"},"headers":[["k","v"]]}`,
+	"delete records":    `{"name":"t","time":"now"}`,
+	"produce":           `{"topic":"t","partition":0,"key":{"kind":"text","text":"k"},"value":{"kind":"text","text":"v"},"headers":["k: v"]}`,
 	"send letters":      `{"topic":"t","letters":[{"partition":0,"offset":0}]}`,
 	"set offsets":       `{"group":"g","topic":"t","partitions":[0],"to":"offset","offset":0,"time":1}`,
 	"delete group":      `{"group":"g"}`,
@@ -254,11 +254,11 @@ func TestRequestsBeyondTheLimitsAreRejected(t *testing.T) {
 		{"POST", preview, `{"kind":"delete group","group":` + long + `}`, 400, tooLong},
 		{"POST", preview, `{"kind":"set topic","name":"t","settings":{` + long + `:"1"}}`, 400, tooLong},
 		{"POST", preview, `{"kind":"set quota","for":[{"name":` + long + `}]}`, 400, tooLong},
-		{"POST", preview, `{"kind":"add partitions","name":"t","partitions":4294967298}`, 400, "int32"},
+		{"POST", preview, `{"kind":"add partitions","name":"t","partitions":4294967298}`, 400, "at most 2147483647"},
 		{"POST", preview, `{"a":[` + many + `0]}`, 413, tooMany},
 		{"POST", preview, `{"kind":"produce","topic":"t","key":{"kind":"null"},"value":{"kind":"text","text":"\"` + many + `"}}`, 200, ""},
 		{"POST", Path + "/api/login", `{"user":` + long + `}`, 400, tooLong},
-		{"GET", Path + "/api/node?id=4294967297", "", 400, "must be a number"},
+		{"GET", Path + "/api/node?id=4294967297", "", 400, "at most 2147483647"},
 		{"PUT", "/config/a", `{"alias":` + longest + `}`, 200, ""},
 		{"PUT", "/config/a", `{"alias":` + long + `}`, 400, tooLong},
 		{"POST", "/subjects/t", `{"references":[{"subject":` + long + `}],` + sampleSchema + `}`, 400, tooLong},

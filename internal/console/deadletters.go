@@ -44,8 +44,8 @@ type letterPage struct {
 func listLetters(c *call) (any, error) {
 	page, view, errFull := letterPage{Rows: []deadletters.Row{}}, c.view(lineMax, false, serde.Readable), errors.New("the page is full")
 	err := c.withLetters(c.text("topic"), func(q *deadletters.Queue) (err error) {
-		if q.WithSent = c.text("sent") != ""; c.text("search") != "" {
-			if q.Matches, err = (browse.Filter{Text: c.text("search")}).Matcher(view); err != nil {
+		if q.WithSent = c.text("sent") != ""; !c.input("search").isEmpty() {
+			if q.Matches, err = (browse.Filter{Text: c.input("search").trimmed()}).Matcher(view); err != nil {
 				return httpError(http.StatusBadRequest, err.Error())
 			}
 		}

@@ -16,7 +16,7 @@ func TestDeadLettersNeedTheUsersPermissions(t *testing.T) {
 	null := formData{Kind: "null"}
 	admin.confirm(map[string]any{"kind": "produce", "topic": "t", "key": null, "value": formData{"text", "secret"}})
 	admin.confirm(map[string]any{"kind": "produce", "topic": "dlq", "key": null, "value": null,
-		"headers": [][2]string{{"__dlq.errors.topic", "t"}, {"__dlq.errors.partition", "0"}, {"__dlq.errors.offset", "0"}}})
+		"headers": []string{"__dlq.errors.topic: t", "__dlq.errors.partition: 0", "__dlq.errors.offset: 0"}})
 	await := func(text string) (response string) {
 		t.Helper()
 		testutil.Eventually(t, "the list to contain "+text, func() bool {

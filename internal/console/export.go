@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"time"
 
-	"odradek/internal/admin/browse"
 	"odradek/internal/admin/serde"
 )
 
@@ -32,9 +31,9 @@ func exportRecords(c *call) (any, error) {
 		return nil, httpError(http.StatusBadRequest, "A live search has no end, and can't be exported.")
 	}
 	view := c.view(lineMax, false, serde.Readable)
-	matches, err := params.Filter.Matcher(view)
+	matches, err := params.filter().Matcher(view)
 	if err != nil {
-		return nil, httpError(http.StatusBadRequest, err.Error())
+		return nil, fieldError("find", "The search is not valid: %s.", err)
 	}
 	if params.Filter.All() {
 		matches = nil
@@ -44,7 +43,7 @@ func exportRecords(c *call) (any, error) {
 		return nil, errBusy
 	}
 	defer release()
-	topic, err := browse.Open(c.Context(), c.client, params.Topic, params.Partitions)
+	topic, err := params.open(c)
 	if err != nil {
 		return nil, err
 	}

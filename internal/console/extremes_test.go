@@ -72,7 +72,7 @@ func extremeBodies(sample string) (all []string) {
 // extremeQueries returns a long, a repeated and extreme numeric values of each query parameter that
 // the package in dir reads.
 func extremeQueries(t *testing.T, dir string) (all []string) {
-	read := regexp.MustCompile(`\bc\.(?:text|number|query|query\.Get)[(\[]"(\w+)"`)
+	read := regexp.MustCompile(`\bc\.(?:text|input|number|query|query\.Get)[(\[]"(\w+)"`)
 	files, _ := filepath.Glob(dir + "/*.go") // The pattern is valid.
 	for _, file := range files {
 		source, err := os.ReadFile(file)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,7 +41,7 @@ func listGroups(c *call) (any, error) {
 	if topic := c.text("topic"); topic != "" {
 		return listGroupsOf(c, topic, listed)
 	}
-	rows, search := []groupRow{}, strings.ToLower(c.text("search"))
+	rows, search := []groupRow{}, c.searched()
 	for _, g := range listed {
 		if strings.Contains(strings.ToLower(g.Group), search) {
 			rows = append(rows, groupRow{g.Group, g.Type, g.State, -1})
@@ -156,27 +157,44 @@ func describeGroup(c *call) (any, error) {
 	return view, nil
 }
 
+// resetForm is a reset of a group's offsets as the user entered it.
+type resetForm struct {
+	Group, Topic string
+	Partitions   input
+	To           string // earliest, latest, offset, time, shift or skip
+	Offset       input  // with shift, the number of offsets
+	Time         input
+}
+
+// parse returns the partitions, and the offset, shift or time that f.To needs.
+func (f resetForm) parse(c *call) (partitions []int32, target int64, err error) {
+	if f.To == "skip" && f.Partitions.isEmpty() {
+		return nil, 0, fieldError("partitions", "Name the partition in which to skip a record.")
+	}
+	if partitions, err = c.partitionsOf(f.Topic, "partitions", f.Partitions); err != nil {
+		return nil, 0, err
+	}
+	switch f.To {
+	case "offset":
+		target, err = f.Offset.offset("offset")
+	case "shift":
+		target, err = f.Offset.integer("offset", math.MinInt64/2, math.MaxInt64/2)
+	case "time":
+		target, err = f.Time.timeMs("time")
+	}
+	return partitions, target, err
+}
+
 // setOffsets plans a reset of a group's committed offsets. It covers the given partitions of a topic,
 // the whole topic or, if none is given, all partitions in which the group has committed offsets.
 func setOffsets(c *call) (*change, error) {
-	params, err := decodeParams[struct {
-		Group, Topic string
-		Partitions   []int32
-		To           string // earliest, latest, offset, time, shift or skip
-		Offset       *int64 // with shift, the number of offsets
-		TimeMs       int64  `json:"time"`
-	}](c)
+	params, err := decodeParams[resetForm](c)
 	if err != nil {
 		return nil, err
 	}
-	if params.Topic == "" && len(params.Partitions) > 0 {
-		return nil, httpError(http.StatusBadRequest, "Name the topic that the partition belongs to.")
-	}
-	if (params.To == "offset" || params.To == "shift") && params.Offset == nil {
-		return nil, httpError(http.StatusBadRequest, "Enter a number.")
-	}
-	if params.To == "skip" && len(params.Partitions) == 0 {
-		return nil, httpError(http.StatusBadRequest, "Name the partition in which to skip a record.")
+	partitions, target, err := params.parse(c)
+	if err != nil {
+		return nil, err
 	}
 	g, err := groups.Describe(c.Context(), c.client, params.Group)
 	isNew := errors.Is(err, kerr.GroupIDNotFound)
@@ -199,14 +217,14 @@ func setOffsets(c *call) (*change, error) {
 		}
 	})
 	if params.Topic != "" {
-		wanted.Add(params.Topic, params.Partitions...)
+		wanted.Add(params.Topic, partitions...)
 	}
 	if len(wanted) == 0 {
 		return nil, httpError(http.StatusConflict, "The group has no offsets. Name a topic to set them for.")
 	}
 	title, timestamp := "Set offsets of group "+g.Group, time.Time{}
 	if params.To == "time" {
-		title, timestamp = title+" to "+timeText(params.TimeMs), time.UnixMilli(max(params.TimeMs, 0))
+		title, timestamp = title+" to "+timeText(target), time.UnixMilli(target)
 	}
 	var skipWarnings []string
 	next, err := groups.Next(c.Context(), c.client, committed, wanted, timestamp, func(p groups.Place) (int64, error) {
@@ -216,15 +234,15 @@ func setOffsets(c *call) (*change, error) {
 		case "latest", "time":
 			return p.At, nil
 		case "offset":
-			return *params.Offset, nil
+			return target, nil
 		case "shift":
 			if p.Committed < 0 {
 				return 0, httpError(http.StatusConflict, "The group has no offset to shift in this partition.")
 			}
-			if next := skip.Missed(c.Context(), c.client, p, *params.Offset); next >= 0 {
+			if next := skip.Missed(c.Context(), c.client, p, target); next >= 0 {
 				skipWarnings = append(skipWarnings, fmt.Sprintf("%s-%d: this skips no committed record, because the next one is at offset %d.", p.Topic, p.Partition, next))
 			}
-			return p.Committed + *params.Offset, nil
+			return p.Committed + target, nil
 		case "skip":
 			after, err := skip.Offset(c.Context(), c.client, p)
 			if warning := skip.Warning(p, after); warning != "" {
@@ -246,7 +264,7 @@ func setOffsets(c *call) (*change, error) {
 	for _, each := range planned.Effects {
 		planned.basis += each.What + each.Before + "\n" // the targets stay as previewed, although the topics grow
 	}
-	if params.To == "skip" || params.To == "shift" && *params.Offset > 0 {
+	if params.To == "skip" || params.To == "shift" && target > 0 {
 		g.KeepFinished(committed, next)
 	}
 	for _, warning := range g.RedeliveryWarnings(committed, next) {

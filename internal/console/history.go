@@ -11,7 +11,13 @@ type historyRow struct {
 // listHistory lists the administrative changes that the user may see, the latest first.
 func listHistory(c *call) (any, error) {
 	const itemsMax = 20
-	query := changelog.Query{Name: c.text("name"), Principal: c.text("user"), SinceMs: c.number("since"), UntilMs: c.number("until")}
+	query := changelog.Query{Name: c.input("name").trimmed(), Principal: c.input("user").trimmed()}
+	for field, ms := range map[string]*int64{"since": &query.SinceMs, "until": &query.UntilMs} {
+		var err error
+		if *ms, err = c.input(field).timeMs(field); err != nil && !c.input(field).isEmpty() {
+			return nil, err
+		}
+	}
 	if kind := c.text("kind"); kind != "" {
 		query.Kinds = []changelog.Kind{changelog.Kind(kind)}
 	}

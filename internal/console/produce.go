@@ -41,13 +41,13 @@ func (w formData) encode(of serde.Part, original *kgo.Record) ([]byte, error) {
 		return []byte(w.Text), nil
 	case "json":
 		if !json.Valid([]byte(w.Text)) {
-			return nil, httpError(http.StatusBadRequest, "The "+part+" is not valid JSON: "+json.Unmarshal([]byte(w.Text), new(any)).Error()+".")
+			return nil, fieldError(part, "The %s is not valid JSON: %v.", part, json.Unmarshal([]byte(w.Text), new(any)))
 		}
 		return []byte(w.Text), nil
 	case "base64":
 		data, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(w.Text), ""))
 		if err != nil {
-			return nil, httpError(http.StatusBadRequest, "The "+part+" is not valid Base64: "+err.Error()+".")
+			return nil, fieldError(part, "The %s is not valid Base64: %v.", part, err)
 		}
 		return data, nil
 	}
@@ -68,7 +68,7 @@ func (w formData) serialize(c *call, r *kgo.Record, part serde.Part, message str
 		err = encoder.Encode(c.Context(), r)
 	}
 	if err != nil {
-		return httpError(http.StatusBadRequest, fmt.Sprintf("The %s can't be written with the topic's schema: %v.", part, err))
+		return fieldError(string(part), "The %s can't be written with the topic's schema: %v.", part, err)
 	}
 	return nil
 }
@@ -97,11 +97,11 @@ func produceUnlimited(c *call, r *kgo.Record, limit recordsize.Limit) error {
 // recordForm is a record as the user entered it.
 type recordForm struct {
 	Topic      string
-	Partition  *int32 // nil to choose by key, or at random
+	Partition  input // empty to choose by key, or at random
 	Key, Value formData
 	// KeyMessage and ValueMessage name a message of a Protobuf schema. The default is its first.
 	KeyMessage, ValueMessage string
-	Headers                  [][2]string `console:"long"`
+	Headers                  []string `console:"long"` // lines of the form "name: value"
 	// Original is the record with which the form was filled. Displayed text does not determine the
 	// bytes, so the parts that the user has not edited are read from the topic again.
 	Original *struct {
@@ -119,21 +119,25 @@ func (f recordForm) original(c *call) (*kgo.Record, error) {
 	return c.recordAt(f.Topic, f.Original.Partition, f.Original.Offset)
 }
 
-func (f recordForm) headers(original *kgo.Record) (headers []kgo.RecordHeader) {
-	for i, pair := range f.Headers {
-		h := kgo.RecordHeader{Key: pair[0], Value: []byte(pair[1])}
+func (f recordForm) headers(original *kgo.Record) (headers []kgo.RecordHeader, err error) {
+	for i, line := range f.Headers {
+		name, value, isValid := strings.Cut(line, ":")
+		h := kgo.RecordHeader{Key: strings.TrimSpace(name), Value: []byte(strings.TrimSpace(value))}
 		if original != nil {
 			if at, unedited := f.Original.Headers[i]; unedited && at < uint(len(original.Headers)) {
-				h = original.Headers[at]
+				h, isValid = original.Headers[at], true
 			}
 			// A schema ID describes only the original bytes.
 			if h.Key == serde.Key.Header() && f.Key.Kind != "original" || h.Key == serde.Value.Header() && f.Value.Kind != "original" {
 				continue
 			}
 		}
+		if !isValid {
+			return nil, fieldError("headers", "Each line must be NAME: VALUE, got %.40q.", line)
+		}
 		headers = append(headers, h)
 	}
-	return headers
+	return headers, nil
 }
 
 // record returns the record to produce, without its partition.
@@ -147,7 +151,10 @@ func (f recordForm) record(c *call) (*kgo.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &kgo.Record{Topic: f.Topic, Headers: f.headers(original)}
+	r := &kgo.Record{Topic: f.Topic}
+	if r.Headers, err = f.headers(original); err != nil {
+		return nil, err
+	}
 	if r.Key, err = f.Key.encode(serde.Key, original); err != nil {
 		return nil, err
 	}
@@ -178,9 +185,9 @@ func produceRecord(c *call) (*change, error) {
 	}
 	n, reason := len(t.Partitions), ""
 	switch {
-	case params.Partition != nil:
-		if r.Partition = *params.Partition; r.Partition < 0 || int(r.Partition) >= n {
-			return nil, httpError(http.StatusBadRequest, fmt.Sprintf("The topic has no partition %d.", r.Partition))
+	case !params.Partition.isEmpty():
+		if r.Partition, err = params.Partition.partition("partition", t); err != nil {
+			return nil, err
 		}
 	case params.Key.Kind == "original": // Its producer may hash keys differently.
 		r.Partition, reason = params.Original.Partition, ", like the original"

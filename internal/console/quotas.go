@@ -61,15 +61,15 @@ func listQuotas(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	search := strings.ToLower(c.text("search"))
+	search := c.searched()
 	return paginate(c, slices.DeleteFunc(rows, func(q quotaRow) bool { return !strings.Contains(strings.ToLower(q.name()), search) }), nil), nil
 }
 
-// setQuota sets quota limits, and removes those whose value is nil.
+// setQuota sets quota limits, and removes those whose field is empty.
 func setQuota(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		For    []entity
-		Limits map[string]*float64
+		Limits map[string]input
 	}](c)
 	if err != nil {
 		return nil, err
@@ -99,9 +99,12 @@ func setQuota(c *call) (*change, error) {
 		if before, set := current[key]; set {
 			each.Before = text(before)
 		}
-		op := kadm.AlterClientQuotaOp{Key: key, Remove: value == nil}
-		if value != nil {
-			op.Value, each.After = *value, text(*value)
+		op := kadm.AlterClientQuotaOp{Key: key, Remove: value.isEmpty()}
+		if !op.Remove {
+			if op.Value, err = strconv.ParseFloat(value.trimmed(), 64); err != nil || !(op.Value > 0) {
+				return nil, fieldError(key, "Enter a positive number without a unit, not %.40q.", value)
+			}
+			each.After = text(op.Value)
 		}
 		entry.Ops, planned.Effects = append(entry.Ops, op), append(planned.Effects, each)
 	}

@@ -1,11 +1,12 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
-	"math"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -61,10 +62,10 @@ var errBusy = httpError(http.StatusServiceUnavailable, "This node is busy with o
 // search is a request for records.
 type search struct {
 	Topic      string        `json:"topic"`
-	Partitions []int32       `json:"partitions"`
+	Partitions input         `json:"partitions"`
 	From       string        `json:"from"` // newest, oldest, offset, time, or live for new records
-	Offset     int64         `json:"offset"`
-	TimeMs     int64         `json:"time"`
+	Offset     input         `json:"offset"`
+	Time       input         `json:"time"`
 	Filter     browse.Filter `json:"filter" console:"long"`
 	Limit      int           `json:"limit"`
 	// Next, if set, continues an earlier search from the position at which it stopped. From then
@@ -98,9 +99,9 @@ func searchRecords(c *call) (any, error) {
 	if err := c.decode(&params); err != nil {
 		return nil, err
 	}
-	s, err := browse.NewSearch(params.Filter, c.view(lineMax, false, serde.Readable))
+	s, err := browse.NewSearch(params.filter(), c.view(lineMax, false, serde.Readable))
 	if err != nil {
-		return nil, httpError(http.StatusBadRequest, err.Error())
+		return nil, fieldError("find", "The search is not valid: %s.", err)
 	}
 	release, ok := c.console.searches.TryAcquire(c.slotUser(), 1)
 	if !ok {
@@ -108,7 +109,7 @@ func searchRecords(c *call) (any, error) {
 			fmt.Sprintf("This node is already running %d searches, or %d of yours. Try again later, or use another node.", searchesMax, searchesMax/2))
 	}
 	defer release()
-	topic, err := browse.Open(c.Context(), c.client, params.Topic, params.Partitions)
+	topic, err := params.open(c)
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +140,21 @@ func searchRecords(c *call) (any, error) {
 	return nil, err
 }
 
+func (s *search) open(c *call) (*browse.Topic, error) {
+	partitions, err := c.partitionsOf(s.Topic, "partition", s.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	return browse.Open(c.Context(), c.client, s.Topic, partitions)
+}
+
+// filter returns the search's filter without the space that is often pasted around a text.
+func (s *search) filter() browse.Filter {
+	f := s.Filter
+	f.Text = cmp.Or(strings.TrimSpace(f.Text), f.Text)
+	return f
+}
+
 // start returns the position at which the search starts.
 func (s *search) start(c *call, t *browse.Topic) (*browse.Position, error) {
 	if s.Next != nil {
@@ -150,9 +166,17 @@ func (s *search) start(c *call, t *browse.Topic) (*browse.Position, error) {
 	case "oldest":
 		return t.Oldest(c.Context())
 	case "offset":
-		return t.AtOffset(c.Context(), s.Offset)
+		offset, err := s.Offset.offset("offset")
+		if err != nil {
+			return nil, err
+		}
+		return t.AtOffset(c.Context(), offset)
 	case "time":
-		return t.AtTime(c.Context(), s.TimeMs)
+		timeMs, err := s.Time.timeMs("time")
+		if err != nil {
+			return nil, err
+		}
+		return t.AtTime(c.Context(), timeMs)
 	}
 	return nil, httpError(http.StatusBadRequest, "The start must be newest, oldest, offset, time or live.")
 }
@@ -185,8 +209,12 @@ func (l *lines) write(each line) error {
 
 // record reads the record that the query parameters identify.
 func (c *call) record() (*kgo.Record, error) {
-	// Clamp the number, so that it does not wrap around to an existing partition.
-	return c.recordAt(c.text("topic"), int32(min(max(c.number("partition"), -1), math.MaxInt32)), c.number("offset"))
+	partition, partitionErr := c.input("partition").id("partition")
+	offset, offsetErr := c.input("offset").offset("offset")
+	if err := cmp.Or(partitionErr, offsetErr); err != nil {
+		return nil, err
+	}
+	return c.recordAt(c.text("topic"), partition, offset)
 }
 
 func (c *call) recordAt(name string, partition int32, offset int64) (*kgo.Record, error) {

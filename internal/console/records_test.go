@@ -64,7 +64,7 @@ func TestExportGroupsAndNodeFollowPermissions(t *testing.T) {
 	}{
 		{admin, "api/node?id=1", 200, `"key":"super.users","value":"User:admin;User:ANONYMOUS"`},
 		{admin, "api/node?id=9", 404, "not a running broker"},
-		{admin, "api/node?id=x", 400, "must be a number"},
+		{admin, "api/node?id=x", 400, "a whole number"},
 		{admin, exportPath(t, search{Topic: "orders", From: "live"}), 400, "can't be exported"},
 		{admin, exportPath(t, search{Topic: "other", From: "oldest"}), 200, ""},
 		{bob, "api/node?id=1", 403, "not allowed"},

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -33,11 +34,11 @@ func TestCopyAndExportPreserveRecords(t *testing.T) {
 			unedited[i] = i
 		}
 		form := map[string]any{
-			"kind": "produce", "topic": "t", "key": formData{Kind: "original"}, "value": formData{Kind: "original"}, "headers": make([][2]string, len(unedited)),
+			"kind": "produce", "topic": "t", "key": formData{Kind: "original"}, "value": formData{Kind: "original"}, "headers": make([]string, len(unedited)),
 			"original": map[string]any{"partition": want.Partition, "offset": want.Offset, "headers": unedited},
 		}
 		b.confirm(form)
-		_, file := b.do("GET", exportPath(t, search{Topic: "t", Partitions: []int32{want.Partition}, From: "offset", Offset: want.Offset}), "")
+		_, file := b.do("GET", exportPath(t, search{Topic: "t", Partitions: input(fmt.Sprint(want.Partition)), From: "offset", Offset: input(fmt.Sprint(want.Offset))}), "")
 		first, second, _ := strings.Cut(file, "\n")
 		if got, _, err := recordtext.FromJSON([]byte(first), nil); err != nil || recordtest.Describe(got) != recordtest.Describe(want) {
 			rt.Fatalf("exported %s (%v), want %s", first, err, recordtest.Describe(want))

@@ -61,7 +61,7 @@ func listSubjects(c *call) (any, error) {
 	if err := c.registry(http.MethodGet, "/subjects", nil, &names); err != nil {
 		return nil, err
 	}
-	rows, search := []string{}, strings.ToLower(c.text("search"))
+	rows, search := []string{}, c.searched()
 	for _, name := range names {
 		if strings.Contains(strings.ToLower(name), search) {
 			rows = append(rows, name)
@@ -124,15 +124,22 @@ func registerSchema(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		Subject, Type string
 		Schema        string `console:"long"`
-		References    []serde.Reference
+		References    input
 	}](c)
 	if err != nil {
 		return nil, err
 	}
 	if params.Subject == "" {
-		return nil, httpError(http.StatusBadRequest, "Enter a subject. The subject for the values of a topic is TOPIC-value.")
+		return nil, fieldError("subject", "Enter a subject. The subject for the values of a topic is TOPIC-value.")
 	}
-	body := serde.Definition{Type: params.Type, Schema: params.Schema, References: params.References}
+	body := serde.Definition{Type: params.Type, Schema: params.Schema}
+	for _, line := range params.References.lines() {
+		reference, err := serde.ParseReference(line)
+		if err != nil {
+			return nil, fieldError("references", "Each line %s.", err)
+		}
+		body.References = append(body.References, reference)
+	}
 	var verdict struct {
 		Fits     bool     `json:"is_compatible"`
 		Messages []string `json:"messages"`
@@ -149,7 +156,7 @@ func registerSchema(c *call) (*change, error) {
 		before = fmt.Sprintf("version %d", numbers[len(numbers)-1])
 	}
 	effects := []effect{{"Newest version", before, "this schema, unless it is registered already"}}
-	for _, r := range params.References {
+	for _, r := range body.References {
 		effects = append(effects, effect{What: "Reference " + r.Name, After: fmt.Sprintf("%s, version %d", r.Subject, r.Version)})
 	}
 	return &change{

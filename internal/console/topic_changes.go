@@ -1,8 +1,10 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -44,21 +46,26 @@ func settingText(key, value string) string {
 
 func createTopic(c *call) (*change, error) {
 	params, err := decodeParams[struct {
-		Name       string
-		Partitions int32
-		Replicas   int16
-		Settings   map[string]string
+		Name                           string
+		Partitions, Replicas, Settings input
 	}](c)
 	if err != nil {
 		return nil, err
 	}
+	partitions, partitionsErr := params.Partitions.count("partitions", math.MaxInt32)
+	replicas, replicasErr := params.Replicas.count("replicas", math.MaxInt16)
+	if err := cmp.Or(partitionsErr, replicasErr); err != nil {
+		return nil, err
+	}
+	settings, err := topicinfo.ParseSettings(params.Settings.lines())
+	if err != nil {
+		return nil, fieldError("settings", "Each line %s.", err)
+	}
 	create := func(c *call, validateOnly bool) error {
 		req, topic := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
-		topic.Topic, topic.NumPartitions, topic.ReplicationFactor = params.Name, params.Partitions, params.Replicas
-		for _, key := range slices.Sorted(maps.Keys(params.Settings)) {
-			setting, value := kmsg.NewCreateTopicsRequestTopicConfig(), params.Settings[key]
-			setting.Name, setting.Value = key, &value
-			topic.Configs = append(topic.Configs, setting)
+		topic.Topic, topic.NumPartitions, topic.ReplicationFactor = params.Name, int32(partitions), int16(replicas)
+		for _, pair := range settings {
+			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: pair[0], Value: &pair[1]})
 		}
 		req.ValidateOnly, req.Topics = validateOnly, append(req.Topics, topic)
 		resp, err := req.RequestWith(c.Context(), c.client)
@@ -77,10 +84,9 @@ func createTopic(c *call) (*change, error) {
 		return fmt.Sprint(n)
 	}
 	planned := &change{Title: "Create topic " + params.Name, Confirm: "Create", apply: func(c *call) error { return create(c, false) }}
-	planned.Effects = append(planned.Effects, effect{What: "Partitions", After: number(int64(params.Partitions))}, effect{What: "Replication factor", After: number(int64(params.Replicas))})
-	for _, key := range slices.Sorted(maps.Keys(params.Settings)) {
-		value := params.Settings[key]
-		planned.Effects = append(planned.Effects, effect{What: key, After: settingText(key, value)})
+	planned.Effects = append(planned.Effects, effect{What: "Partitions", After: number(partitions)}, effect{What: "Replication factor", After: number(replicas)})
+	for _, pair := range settings {
+		planned.Effects = append(planned.Effects, effect{What: pair[0], After: settingText(pair[0], pair[1])})
 	}
 	return planned, nil
 }
@@ -194,12 +200,16 @@ func firstConfigError(responses kadm.AlterConfigsResponses, err error) error {
 func addPartitions(c *call) (*change, error) {
 	params, err := decodeParams[struct {
 		Name       string
-		Partitions int32
+		Partitions input
 	}](c)
 	if err != nil {
 		return nil, err
 	}
 	t, err := c.authorizedTopic(params.Name, kmsg.ACLOperationAlter)
+	if err != nil {
+		return nil, err
+	}
+	total, err := params.Partitions.integer("partitions", int64(len(t.Partitions))+1, math.MaxInt32)
 	if err != nil {
 		return nil, err
 	}
@@ -209,18 +219,18 @@ func addPartitions(c *call) (*change, error) {
 		}
 		return brokerError(responses[t.Topic].Err, responses[t.Topic].ErrMessage)
 	}
-	if err := updated(c.admin.ValidateUpdatePartitions(c.Context(), int(params.Partitions), t.Topic)); err != nil {
+	if err := updated(c.admin.ValidateUpdatePartitions(c.Context(), int(total), t.Topic)); err != nil {
 		return nil, err
 	}
 	return &change{
 		Title: "Add partitions to topic " + t.Topic, Confirm: "Add",
-		Effects: []effect{{What: "Partitions", Before: fmt.Sprint(len(t.Partitions)), After: fmt.Sprint(params.Partitions)}},
+		Effects: []effect{{What: "Partitions", Before: fmt.Sprint(len(t.Partitions)), After: fmt.Sprint(total)}},
 		Warnings: []string{
 			"Keys will map to different partitions, so consumers may read new records before older ones with the same key.",
 			"Partitions can't be removed later.",
 		},
 		apply: func(c *call) error {
-			return updated(c.admin.UpdatePartitions(c.Context(), int(params.Partitions), t.Topic))
+			return updated(c.admin.UpdatePartitions(c.Context(), int(total), t.Topic))
 		},
 	}, nil
 }
@@ -228,11 +238,15 @@ func addPartitions(c *call) (*change, error) {
 // deleteRecords deletes the records before a timestamp, or all records.
 func deleteRecords(c *call) (*change, error) {
 	params, err := decodeParams[struct {
-		Name   string
-		TimeMs int64 `json:"time"`
-		All    bool  // replaces TimeMs
+		Name string
+		Time input
+		All  bool // replaces Time
 	}](c)
 	if err != nil {
+		return nil, err
+	}
+	timeMs, err := params.Time.timeMs("time")
+	if err != nil && !params.All {
 		return nil, err
 	}
 	t, err := c.authorizedTopic(params.Name, kmsg.ACLOperationDelete)
@@ -255,9 +269,8 @@ func deleteRecords(c *call) (*change, error) {
 	before, err := c.admin.ListEndOffsets(c.Context(), t.Topic)
 	title := "Delete all records of topic " + t.Topic
 	if err == nil && !params.All {
-		// Negative timestamps have special meanings in the protocol.
-		before, err = c.admin.ListOffsetsAfterMilli(c.Context(), max(params.TimeMs, 0), t.Topic)
-		title = "Delete the records of topic " + t.Topic + " before " + timeText(params.TimeMs)
+		before, err = c.admin.ListOffsetsAfterMilli(c.Context(), timeMs, t.Topic)
+		title = "Delete the records of topic " + t.Topic + " before " + timeText(timeMs)
 	}
 	if err != nil {
 		return nil, err
@@ -279,7 +292,7 @@ func deleteRecords(c *call) (*change, error) {
 			})
 		}
 	}
-	if len(offsets) == 0 || !params.All && params.TimeMs <= 0 {
+	if len(offsets) == 0 {
 		return nil, httpError(http.StatusConflict, "There are no records to delete.")
 	}
 	planned.apply = func(c *call) error {

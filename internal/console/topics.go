@@ -45,7 +45,7 @@ func listTopics(c *call) (any, error) {
 		return nil, err
 	}
 	sizes := operate.PartitionSizes(c.Context(), c.client, nil)
-	search, internal := strings.ToLower(c.text("search")), c.text("internal") != ""
+	search, internal := c.searched(), c.text("internal") != ""
 	rows := []topicRow{}
 	for _, t := range found.Topics.Sorted() {
 		if t.Err == nil && (internal || !topicinfo.IsInternal(t.Topic, t.IsInternal)) && strings.Contains(strings.ToLower(t.Topic), search) {
@@ -121,11 +121,10 @@ func (c *call) countRecords(rows []topicRow) error {
 	return nil
 }
 
-// topic describes the topic that the query parameter name identifies.
-func (c *call) topic() (kadm.TopicDetail, error) {
-	name := c.text("name")
+// topic returns a topic's metadata.
+func (c *call) topic(name string) (kadm.TopicDetail, error) {
 	if name == "" {
-		return kadm.TopicDetail{}, httpError(http.StatusBadRequest, "The topic name is missing.")
+		return kadm.TopicDetail{}, fieldError("topic", "Enter the topic's name.")
 	}
 	found, err := c.admin.Metadata(c.Context(), name)
 	if err == nil {
@@ -154,7 +153,7 @@ type topicView struct {
 }
 
 func describeTopic(c *call) (any, error) {
-	t, err := c.topic()
+	t, err := c.topic(c.text("name"))
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +228,7 @@ var partitionOrders = map[string]func(a, b partitionRow) int{
 }
 
 func listPartitions(c *call) (any, error) {
-	t, err := c.topic()
+	t, err := c.topic(c.text("name"))
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ type Filter struct {
 	// normalization form.
 	Text string `json:"text"`
 	// Field is a path such as customer.address.city, items[0].sku or ["a.b"]. Equals is its
-	// required value, as text.
+	// required value, as text, with or without its surrounding space.
 	Field  string `json:"field"`
 	Equals string `json:"equals"`
 }
@@ -233,22 +233,22 @@ func (*ignored) UnmarshalJSON([]byte) error { return nil }
 
 // matchesPath reports whether the field at path, within the decoder's next value, equals m.equals.
 // If not, it consumes that whole value. The JSON must be valid. If a name in the path meets an
-// array, the name is applied to each element. The JSON is streamed, because a parsed value can take
-// fifty times the memory of its text.
+// array, the name is applied to each element. If the path ends at an array, any element may match.
+// The JSON is streamed, because a parsed value can take fifty times the memory of its text.
 func (m *fieldMatcher) matchesPath(d *json.Decoder, path []step) bool {
 	token, err := d.Token()
 	if _, nested := token.(json.Delim); err != nil || !nested {
-		return err == nil && len(path) == 0 && equalsText(token, m.equals)
+		return err == nil && len(path) == 0 && (equalsText(token, m.equals) || equalsText(token, strings.TrimSpace(m.equals)))
 	}
 	for i := 0; d.More(); i++ {
-		rest, follow := path, len(path) > 0
+		rest, follow := path, len(path) > 0 || token == json.Delim('[')
 		if token == json.Delim('{') {
 			key, _ := d.Token() // The JSON is valid.
 			name, _ := key.(string)
 			if follow = follow && path[0].name != "" && sameText(name, path[0].name); follow {
 				rest = path[1:]
 			}
-		} else if follow && path[0].name == "" {
+		} else if len(path) > 0 && path[0].name == "" {
 			rest, follow = path[1:], path[0].index < 0 || path[0].index == i
 		}
 		if follow && m.matchesPath(d, rest) {

@@ -47,7 +47,7 @@ func TestViewFormatsAndTruncatesData(t *testing.T) {
 func TestFiltersMatchTextAndFields(t *testing.T) {
 	r := &kgo.Record{
 		Key: []byte("Order-1"), Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("ŽLUŤ")}},
-		Value: []byte(`{"customer":{"city":"Praha 1","vip":true,"left":null},"items":[{"sku":"a","n":2},{"sku":"b","n":3.50}],"a.b":{"n":1e2}}`),
+		Value: []byte(`{"customer":{"city":"Praha 1","vip":true,"left":null},"items":[{"sku":"a","n":2},{"sku":"b","n":3.50}],"a.b":{"n":1e2},"tags":["web","promo"]}`),
 	}
 	for _, test := range []struct {
 		filter Filter
@@ -68,6 +68,10 @@ func TestFiltersMatchTextAndFields(t *testing.T) {
 		{Filter{Field: "items[0].sku", Equals: "b"}, false},
 		{Filter{Field: "items[2].sku", Equals: "b"}, false},
 		{Filter{Field: "items[*].sku", Equals: "b"}, true},
+		{Filter{Field: "tags", Equals: "promo"}, true},
+		{Filter{Field: "tags", Equals: "promo "}, true},
+		{Filter{Field: "tags[0]", Equals: "promo"}, false},
+		{Filter{Field: "items", Equals: "b"}, false},
 		{Filter{Field: "items.n", Equals: "3.5"}, true},
 		{Filter{Field: `["a.b"].n`, Equals: "100"}, true},
 		{Filter{Field: `customer.city`, Equals: "Praha 1", In: "key"}, false},

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -29,6 +30,29 @@ type Registered struct {
 
 // Latest is the version number that selects a subject's latest version.
 const Latest = -1
+
+// ParseVersion parses a version number, or "latest".
+func ParseVersion(text string) (int, error) {
+	if text == "latest" {
+		return Latest, nil
+	}
+	number, err := strconv.Atoi(text)
+	if err != nil || number < 1 {
+		return 0, fmt.Errorf("a version must be a positive number or latest, got %q", text)
+	}
+	return number, nil
+}
+
+// ParseReference parses NAME=SUBJECT:VERSION. Its error starts with "must be".
+func ParseReference(text string) (Reference, error) {
+	name, target, _ := strings.Cut(text, "=")
+	colon := strings.LastIndexByte(target, ':')
+	version, err := ParseVersion(target[colon+1:])
+	if name == "" || colon < 1 || err != nil {
+		return Reference{}, fmt.Errorf("must be NAME=SUBJECT:VERSION, such as money.proto=money:1, got %q", text)
+	}
+	return Reference{Name: name, Subject: target[:colon], Version: version}, nil
+}
 
 // Names returns the subjects that the user may see, sorted.
 func (s *Subjects) Names(ctx context.Context) (names []string, err error) {

@@ -4,6 +4,7 @@ package topicinfo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,18 @@ const ReceiptsSuffix = ".odradek-sent"
 // mirrors, because these services write as ordinary clients.
 func IsInternal(name string, flagged bool) bool {
 	return flagged || name == metadata.SchemasTopic || strings.HasPrefix(name, transact.StatePrefix)
+}
+
+// ParseSettings parses settings of the form KEY=VALUE. Its error starts with "must be".
+func ParseSettings(texts []string) (pairs [][2]string, err error) {
+	for _, each := range texts {
+		key, value, ok := strings.Cut(each, "=")
+		if !ok {
+			return nil, fmt.Errorf("must be KEY=VALUE, got %q", each)
+		}
+		pairs = append(pairs, [2]string{strings.TrimSpace(key), strings.TrimSpace(value)})
+	}
+	return pairs, nil
 }
 
 // SameValue compares values of a setting, ignoring the order of a list and the notation of a number.

@@ -156,7 +156,8 @@ async function useTransactions(page) {
 async function useTimeLink(page) {
   const open = timezoneId => visit(page.context().browser(), "admin", {timezoneId});
   const [tokyo, lima] = [await open("Asia/Tokyo"), await open("America/Lima")];
-  await go(tokyo.page, "#/topics/ledger?from=time&time=nonsense", "Enter a date and a time");
+  await go(tokyo.page, "#/topics/ledger?from=time&time=nonsense", "The time must be");
+  await go(tokyo.page, "#/topics/ledger?from=time", "Time (Asia/Tokyo)");
   await tokyo.page.getByLabel("Time (Asia/Tokyo)").fill("2020-09-13T22:00");
   await tokyo.page.click("main >> button:text-is('Search')");
   await go(lima.page, await tokyo.page.evaluate(() => location.hash), "Bob");
@@ -226,7 +227,7 @@ async function useChanges(page) {
   await go(page, "#/groups/billing", "Next offset");
   await page.click("text=Set offsets");
   await page.selectOption("dialog select", "shift");
-  await page.fill("dialog input[type=number]", "250");
+  await page.fill("dialog [name=offset]", "250");
   await page.click("dialog >> text=Show what will change");
   await page.getByText("250 records skipped").first().waitFor();
   await shot(page, "preview");
@@ -321,7 +322,7 @@ async function useSchemas(page) {
   await page.click("text=Register a schema");
   await page.fill("dialog input", "carts-value");
   await page.fill("dialog textarea", cart([]));
-  await page.getByLabel("References").fill("Order, orders-value, 2");
+  await page.getByLabel("References").fill("Order=orders-value:2");
   await confirm(page, "Register");
   await page.locator("tbody").getByText("carts-value").click();
   await page.click("text=New version");

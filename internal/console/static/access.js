@@ -1,5 +1,6 @@
 import {changeButton} from "./change.js";
 import {choice, field, fill, h} from "./dom.js";
+import {textInput} from "./fields.js";
 import {bytes, number} from "./format.js";
 import {searched} from "./searched.js";
 
@@ -14,7 +15,7 @@ export function showAccess(place, [tab = "users"], signal) {
 
 function showUsers(place, signal) {
   const password = (done, name = "") => {
-    const user = h("input", {value: name, required: true, readonly: name !== "", autocomplete: "off", spellcheck: "false"}), secret = h("input", {type: "password", required: true, autocomplete: "new-password"});
+    const user = textInput("user", {value: name, required: true, readonly: name !== ""}), secret = h("input", {type: "password", required: true, autocomplete: "new-password"});
     return {title: name ? `Change the password of ${name}` : "Add a user", done, fields: [field("Name", user), field("Password", secret)], request: () => ({kind: "set password", user: user.value, password: secret.value})};
   };
   searched(place, signal, "users", done => changeButton("Add a user", () => password(done)), done => ({
@@ -32,9 +33,9 @@ const operations = ["all", "read", "write", "create", "delete", "alter", "descri
 
 function showRules(place, signal) {
   const add = done => {
-    const principal = h("input", {value: "User:", required: true, spellcheck: "false"}), host = h("input", {value: "*", required: true});
+    const principal = textInput("principal", {value: "User:"}), host = textInput("host", {value: "*", required: true});
     const allow = choice({}, [["yes", "allow"], ["", "deny (overrides allow)"]]), operation = choice({}, operations, "read");
-    const name = h("input", {spellcheck: "false", placeholder: "* for all"}), prefixed = h("input", {type: "checkbox"});
+    const name = textInput("name", {placeholder: "* for all"}), prefixed = h("input", {type: "checkbox"});
     const nameField = field("Name", name), resource = choice({onchange: () => { nameField.hidden = resource.value === "cluster"; }}, resources);
     return {
       title: "Add an ACL", done,
@@ -65,14 +66,14 @@ const entityName = all => all.map(({type, name}) => name === null ? `every ${typ
 function showQuotas(place, signal) {
   const set = (done, quota = undefined) => {
     const kind = choice({}, [["user", "user"], ["client-id", "client ID"], ["ip", "IP address"]]), name = h("input", {spellcheck: "false", placeholder: "empty for the default quota"});
-    const inputs = Object.entries(limits).map(([key, [text]]) => [key, text, h("input", {type: "number", min: "0", step: "any", placeholder: "no limit", value: quota?.limits[key] ?? ""})]);
+    const inputs = Object.entries(limits).map(([key, [text]]) => [key, text, textInput(key, {placeholder: "no limit", value: quota?.limits[key] ?? ""})]);
     const units = {producer_byte_rate: ", bytes per second", consumer_byte_rate: ", bytes per second", request_percentage: ", percent of a thread", controller_mutation_rate: ", partitions per second", connection_creation_rate: ", per second (IP addresses only)"};
     return {
       title: quota ? `Change the quota of ${entityName(quota.for)}` : "Set a quota", done,
       fields: [!quota && [field("Entity type", kind), field("Name", name)], inputs.map(([key, text, input]) => field(text + units[key], input))],
       request: () => ({
-        kind: "set quota", for: quota?.for ?? [{type: kind.value, name: name.value === "" ? null : name.value}],
-        limits: Object.fromEntries(inputs.filter(([key, , input]) => input.value !== String(quota?.limits[key] ?? "")).map(([key, , input]) => [key, input.value === "" ? null : Number(input.value)])),
+        kind: "set quota", for: quota?.for ?? [{type: kind.value, name: name.value.trim() || null}],
+        limits: Object.fromEntries(inputs.filter(([key, , input]) => input.value !== String(quota?.limits[key] ?? "")).map(([key, , input]) => [key, input.value])),
       }),
     };
   };

@@ -1,10 +1,12 @@
 // Requests to the console's server, which accesses the cluster as the logged-in user.
 
-// Problem is an error response of the API, or a failure to reach it.
-class Problem extends Error {
-  constructor(text, status) {
+// Problem is an error response of the API, or a failure to reach it, which has the status 0. field
+// names the input whose value is wrong.
+export class Problem extends Error {
+  constructor(text, status, field = "") {
     super(text);
     this.status = status;
+    this.field = field;
   }
 }
 
@@ -17,9 +19,9 @@ async function request(path, options) {
     throw new Problem(e.name === "TimeoutError" ? "The node does not respond." : "The node can't be reached.", 0);
   }
   if (response.ok) return response;
-  const text = await response.json().then(body => body.error, () => `The node responded with HTTP ${response.status}.`);
+  const {error: text, field} = await response.json().catch(() => ({error: `The node responded with HTTP ${response.status}.`}));
   if (response.status === 401 && path !== "login") window.dispatchEvent(new CustomEvent("logged-out", {detail: text}));
-  throw new Problem(text, response.status);
+  throw new Problem(text, response.status, field);
 }
 
 // get sends a GET request. It omits parameters that are empty or false.

@@ -1,7 +1,8 @@
 // A change goes through a form, a preview and a confirmation. Only the last step modifies anything.
 
 import {post} from "./api.js";
-import {busy, showError, field, fill, h} from "./dom.js";
+import {field, fill, h} from "./dom.js";
+import {submitting} from "./fields.js";
 
 // change opens the dialog for a change:
 //   title    the heading of the form
@@ -11,12 +12,11 @@ import {busy, showError, field, fill, h} from "./dom.js";
 //   again    keeps the form open for another change
 export function change({title, fields, request, done, again = false}) {
   const dialog = h("dialog", {onclose: () => dialog.remove()});
-  const problem = h("p.problem", {role: "alert", hidden: true});
   const close = () => dialog.close();
   let made = "";
 
   const form = () => {
-    fill(dialog, h("form", {onsubmit: busy(problem, preview)}, h("h2", title), made && h("p.made", {role: "status"}, made), fields, problem,
+    fill(dialog, h("form", {onsubmit: submitting(preview)}, h("h2", title), made && h("p.made", {role: "status"}, made), fields,
       h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), h("button.primary", "Show what will change"))));
     dialog.querySelector("input, select, textarea")?.focus();
   };
@@ -32,11 +32,11 @@ export function change({title, fields, request, done, again = false}) {
       else close();
       done?.();
     };
-    const back = h("button", {type: "button", onclick: fields ? form : busy(problem, preview)}, fields ? "Back" : "Preview again");
-    fill(dialog, h("form", {onsubmit: busy(problem, apply)},
+    const back = h("button", {type: "button", onclick: fields ? form : submitting(preview)}, fields ? "Back" : "Preview again");
+    fill(dialog, h("form", {onsubmit: submitting(apply)},
       heading, effectsTable(plan.effects), plan.warnings?.map(text => h("p.warning", text)),
       plan.destroys && h("p.warning", plan.undo ?? "This can't be undone."),
-      typed && field(`To confirm, type the topic's name: ${plan.topic}`, typed), problem,
+      typed && field(`To confirm, type the topic's name: ${plan.topic}`, typed),
       h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), back, confirm)));
     (typed ?? heading).focus(); // Never the button, which a second Enter would press.
   }
@@ -46,8 +46,7 @@ export function change({title, fields, request, done, again = false}) {
   if (fields) return form();
   fill(dialog, h("p.note", "Preparing the preview"));
   preview().catch(e => {
-    showError(problem, e);
-    fill(dialog, h("h2", title), problem, h("div.buttons", h("button", {type: "button", onclick: close}, "Close")));
+    fill(dialog, h("h2", title), h("p.problem", {role: "alert"}, e.message), h("div.buttons", h("button", {type: "button", onclick: close}, "Close")));
   });
 }
 

@@ -11,7 +11,7 @@ const nameOf = text => h("bdi", {title: text}, text || "–");
 export function showClients(place, _, signal) {
   const reload = () => list.reload();
   const search = h("input", {type: "search", placeholder: "Name or host  ( / )", oninput: debounce(reload)});
-  const node = h("input", {type: "number", min: "0", placeholder: "all", oninput: debounce(reload)});
+  const node = h("input", {placeholder: "all", oninput: debounce(reload)});
   const by = choice({onchange: reload}, [["", "client"], ["client-id", "client ID"], ["user", "user"], ["host", "host"]]);
   const throttled = choice({onchange: reload}, [["", "all"], ["1", "only throttled"]]);
   const missing = h("p.warning", {hidden: true, role: "status"});

@@ -41,12 +41,6 @@ export function forInput(ms) {
   return `${dateOf(d)}T${clockOf(d)}`;
 }
 
-// fromInput returns the timestamp of a datetime-local input. It throws if the input is empty.
-export function fromInput(input) {
-  if (input.value === "") throw new Error("Enter a date and a time.");
-  return new Date(input.value).getTime();
-}
-
 // duration formats a time span with one or two units.
 export function duration(ms) {
   if (ms === null || ms === undefined || ms < 0) return unknown;

@@ -1,7 +1,8 @@
 import {get} from "./api.js";
 import {changeButton} from "./change.js";
 import {choice, facts, field, fill, h, debounce} from "./dom.js";
-import {duration, forInput, fromInput, number} from "./format.js";
+import {hoursAgo, textInput, timeInput} from "./fields.js";
+import {duration, number} from "./format.js";
 import {table} from "./table.js";
 import {every, linkTo} from "./topics.js";
 
@@ -86,18 +87,18 @@ async function showGroup(place, name, signal) {
 // setOffsets returns the form that moves a group's offsets. Given the row of a partition, the form
 // starts out skipping its next record.
 function setOffsets(group, done, row) {
-  const topic = h("input", {placeholder: "all topics with offsets", spellcheck: "false", value: row?.topic ?? ""});
-  const partition = h("input", {inputmode: "numeric", pattern: "[0-9]{1,9}", placeholder: "all partitions", value: String(row?.partition ?? "")});
+  const topic = textInput("topic", {placeholder: "all topics with offsets", value: row?.topic});
+  const partitions = textInput("partitions", {placeholder: "all partitions", value: row?.partition});
   const to = choice({onchange: adapt}, [["earliest", "the first record"], ["latest", "the end, for new records only"], ["time", "a time"], ["offset", "an offset"], ["shift", "the current offset plus a number"], ["skip", "the record after the next one"]], row && "skip");
-  const offset = h("input", {type: "number", value: "0"}), moment = h("input", {type: "datetime-local", step: "1", value: forInput(Date.now() - 3600_000)});
-  const offsetField = field("Number", offset), momentField = field("Time", moment);
+  const offset = textInput("offset"), moment = timeInput("time", hoursAgo(1));
+  const offsetField = field("Number", offset), momentField = field(moment.label, moment.input);
   function adapt() {
     offsetField.hidden = to.value !== "offset" && to.value !== "shift";
     momentField.hidden = to.value !== "time";
   }
   adapt();
   return {
-    title: `Set offsets of group ${group}`, done, fields: [field("Topic", topic), field("Partition", partition), field("Resume at", to), offsetField, momentField],
-    request: () => ({kind: "set offsets", group, topic: topic.value.trim(), partitions: partition.value === "" ? [] : [Number(partition.value)], to: to.value, offset: offset.value === "" ? null : Number(offset.value), time: to.value === "time" ? fromInput(moment) : 0}),
+    title: `Set offsets of group ${group}`, done, fields: [field("Topic", topic), field("Partitions", partitions), field("Resume at", to), offsetField, momentField],
+    request: () => ({kind: "set offsets", group, topic: topic.value.trim(), partitions: partitions.value, to: to.value, offset: offset.value, time: moment.read()}),
   };
 }

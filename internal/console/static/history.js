@@ -2,7 +2,8 @@
 
 import {get} from "./api.js";
 import {choice, debounce, field, fill, h} from "./dom.js";
-import {fromInput, time} from "./format.js";
+import {timeInput} from "./fields.js";
+import {time} from "./format.js";
 import {table} from "./table.js";
 
 const kinds = ["topic", "group", "share-group", "broker", "cluster", "client-metrics", "acl", "user", "quota", "token", "subject"];
@@ -26,11 +27,11 @@ export function showHistory(place, _, signal) {
   const name = h("input", {type: "search", placeholder: "Exact name  ( / )", oninput: debounce(reload)});
   const kind = choice({onchange: reload}, [["", "all"], ...kinds.map(each => [each, each])]);
   const user = h("input", {type: "text", oninput: debounce(reload)});
-  const [since, until] = [0, 1].map(() => h("input", {type: "datetime-local", onchange: reload}));
-  const msOf = input => input.value ? fromInput(input) : "";
+  const [since, until] = ["since", "until"].map(each => timeInput(each, ""));
+  since.input.onchange = until.input.onchange = reload;
   const list = table({
     signal, key: c => String(c.id), open: showChange, empty: "No matching changes.",
-    load: part => get("history", {...part, name: name.value, kind: kind.value, user: user.value, since: msOf(since), until: msOf(until)}, signal),
+    load: part => get("history", {...part, name: name.value, kind: kind.value, user: user.value, since: since.read(), until: until.read()}, signal),
     columns: [
       {name: "ID", kind: "number.short", cell: c => String(c.id)},
       {name: "Time", kind: "broad.wide", cell: c => time(c.timeMs)},
@@ -42,7 +43,7 @@ export function showHistory(place, _, signal) {
   });
   fill(place, h("h1", "Changes"),
     h("p.note", "The latest changes first; select one to see it in full. To restore a deleted topic, a group's offsets, a setting or ACLs, run ", h("code", "odradek undo ID"), "."),
-    h("form.bar", {onsubmit: event => event.preventDefault()}, field("Resource", name), field("Kind", kind), field("User", user), field("From", since), field("To", until)),
+    h("form.bar", {onsubmit: event => event.preventDefault()}, field("Resource", name), field("Kind", kind), field("User", user), field("From", since.input), field("To", until.input)),
     list.element);
   reload();
 }

@@ -1,6 +1,7 @@
 import {get} from "./api.js";
 import {changeButton} from "./change.js";
 import {showError, facts, field, fill, h} from "./dom.js";
+import {textInput} from "./fields.js";
 import {bytes, count, duration, number} from "./format.js";
 import {settingsTable} from "./settings.js";
 import {every} from "./topics.js";
@@ -145,10 +146,9 @@ export function showMoves(place, _, signal) {
 }
 
 function move(done) {
-  const topic = h("input", {required: true, spellcheck: "false"}), partition = h("input", {type: "number", min: "0", value: "0", required: true});
-  const replicas = h("input", {required: true, placeholder: "1, 2, 3", pattern: "[0-9, ]+"});
+  const topic = textInput("topic"), partition = textInput("partition"), replicas = textInput("replicas", {placeholder: "1, 2, 3"});
   return {
     title: "Move a partition", done, fields: [field("Topic", topic), field("Partition", partition), field("Target nodes, preferred leader first", replicas)],
-    request: () => ({kind: "move partition", topic: topic.value.trim(), partition: Number(partition.value), replicas: replicas.value.split(/[\s,]+/).filter(id => id !== "").map(Number)}),
+    request: () => ({kind: "move partition", topic: topic.value.trim(), partition: partition.value, replicas: replicas.value}),
   };
 }

@@ -1,5 +1,6 @@
 import {change} from "./change.js";
 import {choice, field, h} from "./dom.js";
+import {textInput} from "./fields.js";
 import {bytes} from "./format.js";
 
 const formats = [["text", "Text"], ["json", "JSON"], ["base64", "Binary, as Base64"], ["null", "null"]];
@@ -34,7 +35,7 @@ export function produce(topic, session, done, like = undefined) {
   const kinds = session.schemas ? [...formats, ["schema", "JSON, written with the topic's latest schema"]] : formats;
   const part = (name, shown, rows, otherwise) => {
     const opaque = shown && !isEditable(shown);
-    const text = h("textarea", {rows, spellcheck: "false", value: opaque ? "" : shown?.source ?? shown?.text ?? ""});
+    const text = h("textarea", {name: name.toLowerCase(), "aria-label": name, rows, spellcheck: "false", value: opaque ? "" : shown?.source ?? shown?.text ?? ""});
     const is = opaque ? "original" : shown?.schema || shown?.guid ? "schema" : shown?.kind ?? otherwise;
     const message = h("input", {"aria-label": `Protobuf message of the ${name}`, placeholder: "Protobuf message, if not the schema's first", spellcheck: "false", value: shown?.message ?? ""});
     const adapt = () => {
@@ -49,21 +50,18 @@ export function produce(topic, session, done, like = undefined) {
     return {element: h("fieldset", h("legend", name), kind, message, text), message: () => message.value.trim(), read};
   };
   const key = part("Key", like?.key, "1", "null"), value = part("Value", like?.value, "8", "text");
-  const partition = h("input.short", {inputmode: "numeric", placeholder: "any", pattern: "\\d*"});
+  const partition = textInput("partition", {placeholder: "any"});
   const originalLines = like?.headers?.map(headerLine) ?? [];
-  const headers = h("textarea", {rows: "2", spellcheck: "false", placeholder: "name: value", value: originalLines.join("\n")});
+  const headers = h("textarea", {name: "headers", rows: "2", spellcheck: "false", placeholder: "name: value", value: originalLines.join("\n")});
   const lines = () => headers.value.split("\n").filter(line => line.trim() !== "");
   change({
     title: `Produce a record to ${topic}`, again: true, done,
     fields: [key.element, value.element, h("fieldset", h("legend", "Headers, one per line"), headers), field("Partition", partition)],
     request: () => checkSize({
-      kind: "produce", topic, key: key.read(), value: value.read(), partition: partition.value === "" ? null : Number(partition.value),
+      kind: "produce", topic, key: key.read(), value: value.read(), partition: partition.value,
       keyMessage: key.message(), valueMessage: value.message(),
       original: like && {partition: like.partition, offset: like.offset, headers: uneditedHeaders(lines(), originalLines)},
-      headers: lines().map(line => {
-        const at = line.indexOf(":");
-        return at < 0 ? [line.trim(), ""] : [line.slice(0, at).trim(), line.slice(at + 1).trim()];
-      }),
+      headers: lines(),
     }),
   });
 }

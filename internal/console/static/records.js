@@ -3,7 +3,8 @@
 
 import {get, lines} from "./api.js";
 import {choice, copyButton, field, fill, h} from "./dom.js";
-import {bytes, count, exactTime, forInput, number, time} from "./format.js";
+import {hoursAgo, markField, textInput, timeInput} from "./fields.js";
+import {bytes, count, exactTime, number, time} from "./format.js";
 import {produce} from "./produce.js";
 import {table} from "./table.js";
 
@@ -28,13 +29,8 @@ export function textOf(shown) {
 export function showRecords(place, topic, signal, parameters, session) {
   const given = name => parameters.get(name) ?? "";
   const from = choice({onchange: adapt}, [["newest", "Newest first"], ["oldest", "Oldest first"], ["offset", "From an offset"], ["time", "From a time"], ["live", "Live"]], given("from") || "newest");
-  const offset = h("input", {type: "number", min: "0", value: given("offset") || "0"});
-  // In a query, the plus sign of a zone is decoded as a space.
-  const initialMs = given("time") ? Date.parse(given("time").replace(/(T.*) /, "$1+")) : Math.floor(Date.now() / 1000 - 3600) * 1000;
-  const moment = h("input", {type: "datetime-local", step: "1", value: Number.isNaN(initialMs) ? "" : forInput(initialMs)}), initialMoment = moment.value;
-  // The input lacks a link's milliseconds, and is ambiguous when daylight saving time ends.
-  const timeMs = () => moment.value === initialMoment ? initialMs : new Date(moment.value).getTime();
-  const partition = h("input.short", {inputmode: "numeric", placeholder: "all", value: given("partition"), title: "A partition, or several: 0, 3, 7"});
+  const offset = textInput("offset", {value: given("offset")}), moment = timeInput("time", given("time") || hoursAgo(1));
+  const partition = textInput("partition", {class: "short", placeholder: "all", value: given("partition"), title: "A partition, or several: 0, 3, 7"});
   const how = choice({onchange: adapt}, [["text", "text"], ["field", "field"]], given("field") ? "field" : "text");
   const where = choice({}, [["", "everything"], ["key", "key"], ["value", "value"], ["headers", "headers"]], given("in"));
   const text = h("input", {type: "search", placeholder: "Text  ( / )", value: given("text") || given("field")});
@@ -44,7 +40,7 @@ export function showRecords(place, topic, signal, parameters, session) {
   const bar = h("progress", {hidden: true}), status = h("output");
   const exportLink = h("a.button.end", {download: "", title: "Download all records that this search finds, as JSON Lines"}, "Export");
   const detail = h("aside.detail", {hidden: true, "aria-label": "Record"});
-  const offsetField = field("Offset", offset), momentField = field(`Time (${Intl.DateTimeFormat().resolvedOptions().timeZone})`, moment), equalsField = field("=", equals);
+  const offsetField = field("Offset", offset), momentField = field(moment.label, moment.input), equalsField = field("=", equals);
   let rows = [], next, search = new AbortController(), began, undecoded, problem;
 
   const list = table({
@@ -69,10 +65,9 @@ export function showRecords(place, topic, signal, parameters, session) {
 
   // searchRequest returns the search that the form describes.
   function searchRequest() {
-    const partitions = partition.value.split(/[\s,]+/).filter(p => p !== "").map(Number);
     const byField = how.value === "field" && text.value !== "";
     return {
-      topic: topic.name, partitions, from: from.value, offset: Number(offset.value), time: timeMs() || 0, limit: pageSize,
+      topic: topic.name, partitions: partition.value, from: from.value, offset: offset.value, time: moment.read(), limit: pageSize,
       filter: byField ? {field: text.value, equals: equals.value, in: where.value} : {text: text.value, in: where.value},
     };
   }
@@ -81,7 +76,7 @@ export function showRecords(place, topic, signal, parameters, session) {
   function updateURL() {
     const values = {from: from.value === "newest" ? "" : from.value, partition: partition.value, in: where.value};
     if (from.value === "offset") values.offset = offset.value;
-    if (from.value === "time") values.time = exactTime(timeMs());
+    if (from.value === "time") values.time = moment.read();
     values[how.value] = text.value;
     if (how.value === "field") values.equals = equals.value;
     const query = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== ""));
@@ -104,10 +99,7 @@ export function showRecords(place, topic, signal, parameters, session) {
       list.set(rows);
       close();
     }
-    if (from.value === "time" && moment.value === "") {
-      status.textContent = "Enter a date and a time.";
-      return;
-    }
+    markField(place);
     const wanted = searchRequest(), live = wanted.from === "live";
     exportLink.href = `api/export?${new URLSearchParams({search: JSON.stringify(wanted)})}`;
     exportLink.style.visibility = live ? "hidden" : "";
@@ -156,6 +148,7 @@ export function showRecords(place, topic, signal, parameters, session) {
       if (mine !== search) return;
       if (e.name === "AbortError") { showStatus(true); offerMore(); }
       else status.textContent = e.message;
+      markField(place, e);
     }
     if (mine === search) stop.hidden = bar.hidden = true;
   }

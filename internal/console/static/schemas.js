@@ -42,20 +42,14 @@ async function showSubject(place, name, signal) {
 }
 
 function register(done, name = "", last = undefined) {
-  const subject = h("input", {value: name, required: true, spellcheck: "false", placeholder: "TOPIC-value", readonly: name !== ""});
+  const subject = h("input", {name: "subject", value: name, required: true, spellcheck: "false", placeholder: "TOPIC-value", readonly: name !== ""});
   const type = choice({}, [["AVRO", "Avro"], ["JSON", "JSON Schema"], ["PROTOBUF", "Protobuf"]], last?.schemaType);
-  const schema = h("textarea", {rows: "14", required: true, spellcheck: "false", value: last?.schema ?? ""});
-  const references = h("textarea", {rows: "2", spellcheck: "false", placeholder: "name, subject, version", value: last?.references?.map(r => `${r.name}, ${r.subject}, ${r.version}`).join("\n") ?? ""});
+  const schema = h("textarea", {name: "schema", rows: "14", required: true, spellcheck: "false", value: last?.schema ?? ""});
+  const references = h("textarea", {name: "references", rows: "2", spellcheck: "false", placeholder: "money.proto=money:1", value: last?.references?.map(r => `${r.name}=${r.subject}:${r.version}`).join("\n") ?? ""});
   return {
-    title: name ? `New version of ${name}` : "Register a schema", done, fields: [field("Subject", subject), field("Type", type), field("Schema", schema), field("References", references)],
-    request: () => ({kind: "register schema", subject: subject.value.trim(), type: type.value, schema: schema.value, references: references.value.split("\n").filter(line => line.trim() !== "").map(parseReference)}),
+    title: name ? `New version of ${name}` : "Register a schema", done, fields: [field("Subject", subject), field("Type", type), field("Schema", schema), field("References, one NAME=SUBJECT:VERSION per line", references)],
+    request: () => ({kind: "register schema", subject: subject.value.trim(), type: type.value, schema: schema.value, references: references.value}),
   };
-}
-
-function parseReference(line) {
-  const [, name, subject, version] = line.match(/^([^,]+),(.+),\s*(-?\d+)\s*$/) ?? [];
-  if (!name) throw new Error(`A reference is a line such as "money.proto, money, 1", with its name, subject and version, not "${line}".`);
-  return {name: name.trim(), subject: subject.trim(), version: Number(version)};
 }
 
 function compatibility(subject, now, done) {

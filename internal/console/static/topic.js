@@ -1,7 +1,8 @@
 import {get} from "./api.js";
 import {changeButton} from "./change.js";
 import {choice, facts, field, fill, h} from "./dom.js";
-import {bytes, forInput, fromInput, number, rate} from "./format.js";
+import {hoursAgo, textInput, timeInput} from "./fields.js";
+import {bytes, number, rate} from "./format.js";
 import {showGroupsOf} from "./groups.js";
 import {showLetters} from "./letters.js";
 import {showRecords} from "./records.js";
@@ -84,15 +85,15 @@ function setting(topic, {key, value, doc, own}, done) {
 }
 
 function addPartitions(topic, done) {
-  const partitions = h("input", {type: "number", min: topic.partitions + 1, value: topic.partitions + 1, required: true});
-  return {title: `Add partitions to ${topic.name}`, done, fields: [field("Total partitions", partitions)], request: () => ({kind: "add partitions", name: topic.name, partitions: Number(partitions.value)})};
+  const partitions = textInput("partitions", {value: topic.partitions + 1});
+  return {title: `Add partitions to ${topic.name}`, done, fields: [field("Total partitions", partitions)], request: () => ({kind: "add partitions", name: topic.name, partitions: partitions.value})};
 }
 
 function deleteRecords(topic, done) {
-  const moment = h("input", {type: "datetime-local", step: "1", value: forInput(Date.now() - 86400_000)}), momentField = field("Time", moment);
+  const moment = timeInput("time", hoursAgo(24)), momentField = field(moment.label, moment.input);
   const which = choice({onchange: () => { momentField.hidden = which.value === "all"; }}, [["older", "before a time"], ["all", "all"]]);
   return {
     title: `Delete records of ${topic.name}`, done, fields: [field("Records", which), momentField],
-    request: () => ({kind: "delete records", name: topic.name, ...(which.value === "all" ? {all: true} : {time: fromInput(moment)})}),
+    request: () => ({kind: "delete records", name: topic.name, ...(which.value === "all" ? {all: true} : {time: moment.read()})}),
   };
 }

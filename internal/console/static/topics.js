@@ -1,6 +1,7 @@
 import {get} from "./api.js";
 import {changeButton} from "./change.js";
 import {field, fill, h, debounce} from "./dom.js";
+import {textInput} from "./fields.js";
 import {bytes, count, number, rate} from "./format.js";
 import {table} from "./table.js";
 
@@ -51,14 +52,11 @@ export function showTopics(place, _, signal) {
 
 function createTopic(done) {
   const name = h("input", {required: true, spellcheck: "false", pattern: "[a-zA-Z0-9._\\-]+", title: "Letters, digits, dots, hyphens and underscores"});
-  const partitions = h("input", {type: "number", min: "1", placeholder: "default"}), replicas = h("input", {type: "number", min: "1", placeholder: "default"});
-  const settings = h("textarea", {rows: "3", spellcheck: "false", placeholder: "retention.ms=86400000"});
+  const partitions = textInput("partitions", {placeholder: "default"}), replicas = textInput("replicas", {placeholder: "default"});
+  const settings = h("textarea", {name: "settings", rows: "3", spellcheck: "false", placeholder: "retention.ms=86400000"});
   return {
     title: "Create a topic", done, fields: [field("Name", name), field("Partitions", partitions), field("Replication factor", replicas), field("Settings, one per line", settings)],
-    request: () => ({
-      kind: "create topic", name: name.value, partitions: Number(partitions.value) || -1, replicas: Number(replicas.value) || -1,
-      settings: Object.fromEntries(settings.value.split("\n").filter(line => line.trim() !== "").map(line => [line.split("=")[0].trim(), line.slice(line.indexOf("=") + 1).trim()])),
-    }),
+    request: () => ({kind: "create topic", name: name.value, partitions: partitions.value, replicas: replicas.value, settings: settings.value}),
   };
 }
 

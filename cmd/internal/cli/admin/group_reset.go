@@ -22,6 +22,7 @@ import (
 	"odradek/cmd/internal/cli/remote"
 	"odradek/internal/admin/groups"
 	"odradek/internal/admin/skip"
+	"odradek/internal/admin/timetext"
 )
 
 // resetOptions holds the flags of --reset-offsets, which mirror those of kafka-consumer-groups.
@@ -90,7 +91,8 @@ func (o *resetOptions) check() (err error) {
 		o.timestamp, err = cmdutil.ParseTime("to-datetime", o.datetime)
 	case "by-duration":
 		var ago time.Duration
-		ago, err = cmdutil.ParseDuration("by-duration", o.duration)
+		ago, err = timetext.ParseDuration(o.duration)
+		err = cmdutil.OfFlag("by-duration", err)
 		o.timestamp = time.Now().Add(-ago)
 	case "from-file":
 		o.plan, err = readPlan(o.file)

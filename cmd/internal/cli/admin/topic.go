@@ -129,23 +129,11 @@ func (o *topicOptions) check(command *cobra.Command) (err error) {
 	case o.reports.overridden && o.reports != topicReports{overridden: true}:
 		return errors.New("--topics-with-overrides cannot be combined with partition filters such as --under-replicated-partitions")
 	}
-	if o.settings, err = parseTopicConfigs(o.configs); err != nil {
-		return err
+	if o.settings, err = topicinfo.ParseSettings(o.configs); err != nil {
+		return cmdutil.OfFlag("config", err)
 	}
 	o.assignment, err = readAssignment(o.replicas)
 	return err
-}
-
-// parseTopicConfigs parses the KEY=VALUE arguments of --config.
-func parseTopicConfigs(configs []string) (pairs [][2]string, err error) {
-	for _, each := range configs {
-		key, value, ok := strings.Cut(each, "=")
-		if !ok {
-			return nil, fmt.Errorf("--config must be KEY=VALUE, got %q", each)
-		}
-		pairs = append(pairs, [2]string{strings.TrimSpace(key), strings.TrimSpace(value)})
-	}
-	return pairs, nil
 }
 
 // readAssignment parses --replica-assignment. It returns nil for an empty string.

@@ -17,6 +17,7 @@ import (
 	"odradek/cmd/internal/cli/remote"
 	"odradek/internal/admin/recordtext"
 	"odradek/internal/admin/serde"
+	"odradek/internal/admin/timetext"
 )
 
 // produceOptions holds the flags of `odradek produce`, which mirror those of
@@ -147,7 +148,7 @@ func (o *produceOptions) prepare(command *cobra.Command) (err error) {
 			return errors.New("--input json cannot be combined with --reader-property, --reader-config or --key-separator")
 		}
 		o.parse = func(line []byte) (*kgo.Record, recordtext.Decoding, error) {
-			return recordtext.FromJSON(line, cmdutil.ReadTime)
+			return recordtext.FromJSON(line, timetext.Parse)
 		}
 	case "text":
 		if o.separator != "" {

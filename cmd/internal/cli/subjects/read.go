@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +63,7 @@ func getCommand() *cobra.Command {
 		Short:   "Print a schema, by its subject or its ID",
 		Example: "  odradek schema get orders-value > order.avsc\n  odradek schema get --id 7 --output json",
 	}, func(ctx context.Context, c call) error {
-		number, err := parseVersion(version)
+		number, err := serde.ParseVersion(version)
 		var found serde.Registered
 		switch {
 		case err != nil:
@@ -84,15 +83,4 @@ func getCommand() *cobra.Command {
 	command.MarkFlagsMutuallyExclusive("subject", "id")
 	command.MarkFlagsMutuallyExclusive("version", "id")
 	return command
-}
-
-func parseVersion(text string) (int, error) {
-	if text == "latest" {
-		return serde.Latest, nil
-	}
-	number, err := strconv.Atoi(text)
-	if err != nil || number < 1 {
-		return 0, fmt.Errorf("a version must be a positive number or latest, got %q", text)
-	}
-	return number, nil
 }

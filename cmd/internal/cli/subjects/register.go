@@ -30,9 +30,9 @@ func fileAction(command *cobra.Command, run func(context.Context, call, serde.De
 			return fmt.Errorf("%s: %w", file, err)
 		}
 		for _, text := range references {
-			ref, err := parseReference(text)
+			ref, err := serde.ParseReference(text)
 			if err != nil {
-				return err
+				return cmdutil.OfFlag("reference", err)
 			}
 			d.References = append(d.References, ref)
 		}
@@ -44,16 +44,6 @@ func fileAction(command *cobra.Command, run func(context.Context, call, serde.De
 	flags.StringArrayVar(&references, "reference", nil, "resolve an imported file or type, NAME=SUBJECT:VERSION; may be repeated")
 	cmdutil.Require(command, "subject", "file")
 	return command
-}
-
-func parseReference(text string) (serde.Reference, error) {
-	name, target, _ := strings.Cut(text, "=")
-	colon := strings.LastIndexByte(target, ':')
-	version, err := parseVersion(target[colon+1:])
-	if name == "" || colon < 1 || err != nil {
-		return serde.Reference{}, fmt.Errorf("--reference must be NAME=SUBJECT:VERSION, such as money.proto=money:1, got %q", text)
-	}
-	return serde.Reference{Name: name, Subject: target[:colon], Version: version}, nil
 }
 
 func registerCommand() *cobra.Command {
