@@ -36,6 +36,8 @@ const (
 	// retryTimeout is how long a request is retried while the cluster elects leaders or
 	// coordinators.
 	retryTimeout = 10 * time.Second
+	// detailTimeout is how long a page waits for values that it can show as unknown, such as sizes.
+	detailTimeout = 3 * time.Second
 )
 
 // call is a request to the console's API, with the session of its user.
@@ -207,6 +209,16 @@ func (c *call) number(name string) int64 {
 type list[T any] struct {
 	Total int `json:"total"`
 	Rows  []T `json:"rows"`
+	// Missing explains which rows or values could not be read. It is empty if the list is complete.
+	Missing string `json:"missing,omitempty"`
+}
+
+// missing returns a value for list.Missing, which is empty if err is nil.
+func missing(what string, err error) string {
+	if err == nil {
+		return ""
+	}
+	return what + " " + explain(err).Text
 }
 
 // pageRowsMax is the maximum number of rows in a response.
@@ -226,7 +238,7 @@ func paginate[T any](c *call, rows []T, orders map[string]func(a, b T) int) list
 	if count <= 0 || count > pageRowsMax {
 		count = pageRowsMax
 	}
-	return list[T]{len(rows), append([]T{}, rows[from:min(from+count, len(rows))]...)}
+	return list[T]{Total: len(rows), Rows: append([]T{}, rows[from:min(from+count, len(rows))]...)}
 }
 
 // explain converts an error to a message for the user and an HTTP status.
@@ -254,9 +266,9 @@ func explain(err error) *problem {
 	case is(kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed, kerr.DelegationTokenAuthorizationFailed):
 		status, text = http.StatusForbidden, "You are not allowed to do this with the cluster."
 	case is(kerr.UnknownTopicOrPartition, kerr.UnknownTopicID):
-		status, text = http.StatusNotFound, "There is no such topic, or you may not see it."
+		status, text = http.StatusNotFound, "The topic does not exist, or was deleted."
 	case is(kerr.GroupIDNotFound):
-		status, text = http.StatusNotFound, "There is no such group."
+		status, text = http.StatusNotFound, "The group does not exist, or was deleted."
 	case is(context.DeadlineExceeded):
 		status, text = http.StatusGatewayTimeout, "The cluster did not respond in time."
 	case errors.As(err, new(*kerr.Error)):

@@ -8,13 +8,6 @@ import (
 	"odradek/internal/admin/operate"
 )
 
-// clientList is a page of the brokers' clients.
-type clientList struct {
-	list[operate.ClientLoad]
-	// Missing names the brokers whose clients are not listed, each with the reason.
-	Missing string `json:"missing"`
-}
-
 func listClients(c *call) (any, error) {
 	query := operate.ClientQuery{By: c.text("by"), Throttled: c.text("throttled") != ""}
 	if err := query.Check(); err != nil {
@@ -25,16 +18,13 @@ func listClients(c *call) (any, error) {
 		return nil, err
 	}
 	loads, err := query.Run(c.Context(), c.client)
-	var page clientList
-	if err != nil {
-		if len(loads) == 0 {
-			return nil, err
-		}
-		page.Missing = err.Error()
+	if err != nil && len(loads) == 0 {
+		return nil, err
 	}
 	search := c.searched()
-	page.list = paginate(c, slices.DeleteFunc(loads, func(l operate.ClientLoad) bool {
+	page := paginate(c, slices.DeleteFunc(loads, func(l operate.ClientLoad) bool {
 		return !strings.Contains(strings.ToLower(l.ClientID+"\n"+l.User+"\n"+l.Host), search)
 	}), operate.ClientOrders)
+	page.Missing = missing("The clients of some nodes are missing.", err)
 	return page, nil
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"odradek/broker/base/testutil"
+	"odradek/internal/admin/operate"
 )
 
 func TestClientsNeedAPermissionOnTheCluster(t *testing.T) {
@@ -14,7 +15,7 @@ func TestClientsNeedAPermissionOnTheCluster(t *testing.T) {
 		if status, body := bob.do("GET", "api/clients", ""); status != http.StatusForbidden {
 			t.Fatalf("bob got %d %s, want 403", status, body)
 		}
-		var page clientList
+		var page list[operate.ClientLoad]
 		admin.call("GET", "clients?by=user&search=bob", nil, &page)
 		return len(page.Rows) == 1 && page.Rows[0].User == "bob" && page.Rows[0].Requests > 0
 	})

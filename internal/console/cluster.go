@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -175,25 +176,28 @@ func listMoves(c *call) (any, error) {
 	if len(topics) == 0 {
 		return page, nil
 	}
-	disks, _ := c.admin.DescribeAllLogDirs(c.Context(), topics) // Nodes that don't respond are omitted.
+	ctx, cancel := context.WithTimeout(c.Context(), detailTimeout)
+	defer cancel()
+	disks, err := c.admin.DescribeAllLogDirs(ctx, topics) // It returns the responses of the other nodes too.
+	page.Missing = missing("The progress of some moves is unknown.", err)
 	for i := range page.Rows {
 		page.Rows[i].setProgress(disks)
 	}
 	return page, nil
 }
 
-// setProgress sets Copied and Bytes from the sizes of the replicas.
+// setProgress sets Copied and Bytes from the sizes of the replicas, if all new replicas' nodes and
+// one of the old replicas have reported them.
 func (m *moveRow) setProgress(disks kadm.DescribedAllLogDirs) {
-	largest, copied, known := int64(0), int64(0), false
+	largest, copied := int64(-1), int64(0)
 	disks.Each(func(d kadm.DescribedLogDir) {
-		if replica, ok := d.Topics.Lookup(m.Topic, m.Partition); ok {
-			known, largest = true, max(largest, replica.Size)
-			if slices.Contains(m.Adding, replica.Broker) {
-				copied += replica.Size
-			}
+		if replica, ok := d.Topics.Lookup(m.Topic, m.Partition); ok && slices.Contains(m.Adding, replica.Broker) {
+			copied += replica.Size
+		} else if ok {
+			largest = max(largest, replica.Size)
 		}
 	})
-	if known {
+	if largest >= 0 && !slices.ContainsFunc(m.Adding, func(id int32) bool { return len(disks[id]) == 0 }) {
 		m.Copied, m.Bytes = copied, largest*int64(len(m.Adding))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"odradek/broker/base/quote"
+	"odradek/broker/metadata"
 	"odradek/internal/admin/groups"
 	"odradek/internal/admin/skip"
 )
@@ -38,45 +39,61 @@ func listGroups(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if topic := c.text("topic"); topic != "" {
-		return listGroupsOf(c, topic, listed)
+	var page list[groupRow]
+	if topic := c.text("topic"); topic == "" {
+		page = searchGroups(c, listed)
+	} else if page, err = listGroupsOf(c, topic, listed); err != nil {
+		return nil, err
 	}
+	// A partition without a leader has no coordinator, so no node lists its groups. Users who may not
+	// describe the topic can't learn that.
+	if t, err := c.topic(metadata.GroupTopic); err == nil && rowOf(t, nil).Offline > 0 {
+		page.Missing = "Groups may be missing, because partitions of " + t.Topic + " have no leader."
+	}
+	return page, nil
+}
+
+func searchGroups(c *call, listed []groups.Listed) (page list[groupRow]) {
 	rows, search := []groupRow{}, c.searched()
 	for _, g := range listed {
 		if strings.Contains(strings.ToLower(g.Group), search) {
 			rows = append(rows, groupRow{g.Group, g.Type, g.State, -1})
 		}
 	}
+	var err error
 	if c.text("sort") == "lag" {
-		measureLags(c, listed, rows)
-		return paginate(c, rows, groupOrders), nil
+		err = measureLags(c, listed, rows)
+		page = paginate(c, rows, groupOrders)
+	} else {
+		page = paginate(c, rows, groupOrders)
+		err = measureLags(c, listed, page.Rows)
 	}
-	page := paginate(c, rows, groupOrders)
-	measureLags(c, listed, page.Rows)
-	return page, nil
+	page.Missing = missing("The lag of some groups is unknown.", err)
+	return page
 }
 
 // measureLags sets the lag in rows. Groups whose offsets can't be read keep a lag of -1.
-func measureLags(c *call, listed []groups.Listed, rows []groupRow) {
+func measureLags(c *call, listed []groups.Listed, rows []groupRow) error {
 	byName := map[string]*groupRow{}
 	for i := range rows {
 		byName[rows[i].Name] = &rows[i]
 	}
 	listed = slices.DeleteFunc(listed, func(g groups.Listed) bool { return byName[g.Group] == nil })
-	progress, _ := groups.ProgressOfAll(c.Context(), c.client, listed)
+	progress, err := groups.ProgressOfAll(c.Context(), c.client, listed)
 	for name, partitions := range progress {
 		byName[name].Lag = groups.TotalLag(partitions)
 	}
+	return err
 }
 
 // listGroupsOf lists the groups that have offsets or assigned partitions in a topic, with their lag
 // in it.
-func listGroupsOf(c *call, topic string, listed []groups.Listed) (any, error) {
+func listGroupsOf(c *call, topic string, listed []groups.Listed) (list[groupRow], error) {
 	progress, err := groups.ProgressOfAll(c.Context(), c.client, listed)
 	// Ignore errors of single groups: the user may be allowed to list a group but not to describe
 	// it, and a group may just have been deleted.
 	if err != nil && (progress == nil || !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound)) {
-		return nil, err
+		return list[groupRow]{}, err
 	}
 	rows := []groupRow{}
 	for _, g := range listed {

@@ -130,10 +130,7 @@ func searchRecords(c *call) (any, error) {
 	} else if from, err = topic.Run(c.Context(), from, s); err == nil {
 		err = lines.write(line{Next: from})
 	}
-	if err == nil || c.Context().Err() != nil {
-		return nil, nil
-	}
-	if lines.started {
+	if err != nil && lines.started {
 		_ = lines.write(line{Error: explain(err).Text}) // An error means that the browser has disconnected.
 		return nil, nil
 	}

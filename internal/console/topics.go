@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/internal/admin/browse"
 	"odradek/internal/admin/operate"
 	"odradek/internal/admin/topicinfo"
 )
@@ -41,10 +43,13 @@ var topicOrders = map[string]func(a, b topicRow) int{
 
 func listTopics(c *call) (any, error) {
 	found, err := c.admin.Metadata(c.Context())
+	if err == nil {
+		err = c.discountUnreachable(found.Topics.Sorted()...)
+	}
 	if err != nil {
 		return nil, err
 	}
-	sizes := operate.PartitionSizes(c.Context(), c.client, nil)
+	sizes := c.sizes(nil)
 	search, internal := c.searched(), c.text("internal") != ""
 	rows := []topicRow{}
 	for _, t := range found.Topics.Sorted() {
@@ -53,9 +58,47 @@ func listTopics(c *call) (any, error) {
 		}
 	}
 	page := paginate(c, rows, topicOrders)
-	// If a topic was just deleted or the user just lost access to it, the counts stay -1.
-	_ = c.countRecords(page.Rows)
+	page.Missing = missing("The numbers of records are unknown.", c.countRecords(page.Rows))
 	return page, nil
+}
+
+// discountUnreachable removes the brokers that don't respond from the topics' leaders and ISRs. The
+// metadata alone would show the topics of a dead cluster as healthy.
+func (c *call) discountUnreachable(topics ...kadm.TopicDetail) error {
+	unreachable, err := operate.ProbeBrokers(c.Context(), c.client)
+	if len(unreachable) == 0 {
+		return err
+	}
+	isUnreachable := func(id int32) bool { return slices.Contains(unreachable, id) }
+	for _, t := range topics {
+		for index, p := range t.Partitions {
+			if isUnreachable(p.Leader) {
+				p.Leader = -1
+			}
+			p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), isUnreachable)
+			t.Partitions[index] = p
+		}
+	}
+	return nil
+}
+
+// sizes returns the sizes of the partitions whose nodes report them in time. nil selects all topics.
+func (c *call) sizes(topics kadm.TopicsSet) map[string]map[int32]operate.PartitionSize {
+	ctx, cancel := context.WithTimeout(c.Context(), detailTimeout)
+	defer cancel()
+	return operate.PartitionSizes(ctx, c.client, topics)
+}
+
+// measuredTopic returns the topic that the query parameter name identifies, with its sizes.
+func (c *call) measuredTopic() (kadm.TopicDetail, map[string]map[int32]operate.PartitionSize, error) {
+	t, err := c.topic(c.text("name"))
+	if err == nil {
+		err = c.discountUnreachable(t)
+	}
+	if err != nil {
+		return t, nil, err
+	}
+	return t, c.sizes(kadm.TopicDetails{t.Topic: t}.TopicsSet()), nil
 }
 
 func rowOf(t kadm.TopicDetail, sizes map[string]map[int32]operate.PartitionSize) topicRow {
@@ -71,7 +114,7 @@ func rowOf(t kadm.TopicDetail, sizes map[string]map[int32]operate.PartitionSize)
 			row.Lacking++
 		}
 	}
-	if sizes != nil {
+	if len(sizes[t.Topic]) >= len(t.Partitions) { // A partial sum would look like the whole size.
 		row.Bytes = 0
 		var tiered int64
 		for _, each := range sizes[t.Topic] {
@@ -153,13 +196,11 @@ type topicView struct {
 }
 
 func describeTopic(c *call) (any, error) {
-	t, err := c.topic(c.text("name"))
+	t, sizes, err := c.measuredTopic()
 	if err != nil {
 		return nil, err
 	}
-	all := kadm.TopicsSet{}
-	all.Add(t.Topic, t.Partitions.Numbers()...)
-	rows := []topicRow{rowOf(t, operate.PartitionSizes(c.Context(), c.client, all))}
+	rows := []topicRow{rowOf(t, sizes)}
 	if err := c.countRecords(rows); err != nil {
 		return nil, err
 	}
@@ -227,36 +268,39 @@ var partitionOrders = map[string]func(a, b partitionRow) int{
 	"records": func(a, b partitionRow) int { return cmp.Compare(a.End-a.Start, b.End-b.Start) },
 }
 
+// bounds returns the start and end offsets of a topic's partitions that have a leader.
+func (c *call) bounds(t kadm.TopicDetail) (browse.Ranges, error) {
+	led := slices.DeleteFunc(t.Partitions.Numbers(), func(index int32) bool { return t.Partitions[index].Leader < 0 })
+	if len(led) == 0 {
+		return nil, nil
+	}
+	topic, err := browse.Open(c.Context(), c.client, t.Topic, led)
+	if err != nil {
+		return nil, err
+	}
+	return topic.Bounds(c.Context())
+}
+
 func listPartitions(c *call) (any, error) {
-	t, err := c.topic(c.text("name"))
+	t, sizes, err := c.measuredTopic()
 	if err != nil {
 		return nil, err
 	}
-	all := kadm.TopicsSet{}
-	all.Add(t.Topic, t.Partitions.Numbers()...)
-	sizes := operate.PartitionSizes(c.Context(), c.client, all)
-	starts, err := c.admin.ListStartOffsets(c.Context(), t.Topic)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := c.admin.ListEndOffsets(c.Context(), t.Topic)
+	bounds, err := c.bounds(t)
 	if err != nil {
 		return nil, err
 	}
 	var localStarts kadm.ListedOffsets
-	if rowOf(t, sizes).TieredBytes != nil {
+	if whole := rowOf(t, sizes); whole.TieredBytes != nil && whole.Offline == 0 {
 		localStarts, _ = c.admin.ListLocalLogStartOffsets(c.Context(), t.Topic) // Those that fail are omitted.
 	}
 	rows := []partitionRow{}
 	for _, p := range t.Partitions.Sorted() {
-		row := partitionRow{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Start: -1, End: -1, Bytes: -1}
-		if start, ok := starts.Lookup(t.Topic, p.Partition); ok && start.Err == nil {
-			row.Start = start.Offset
+		row := partitionRow{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: append([]int32{}, p.ISR...), Start: -1, End: -1, Bytes: -1}
+		if offsets, ok := bounds[p.Partition]; ok {
+			row.Start, row.End = offsets.From, offsets.To
 		}
-		if end, ok := ends.Lookup(t.Topic, p.Partition); ok && end.Err == nil {
-			row.End = end.Offset
-		}
-		if size := sizes[t.Topic][p.Partition]; sizes != nil {
+		if size, ok := sizes[t.Topic][p.Partition]; ok {
 			row.Bytes, row.TieredBytes = size.Local, size.Tiered
 		}
 		if start, ok := localStarts.Lookup(t.Topic, p.Partition); ok && start.Err == nil {

@@ -308,3 +308,33 @@ func TestChunkWithTooManyMatchesIsRereadWithoutLoss(t *testing.T) {
 		t.Errorf("got %d rows, want all %d in order", len(rows), total)
 	}
 }
+
+func TestFollowCountsEachMatchOnce(t *testing.T) {
+	kafka := client(t, brokertest.Start(t, brokertest.Topic("t", 1)))
+	burst := make([]*kgo.Record, 1000)
+	for i := range burst {
+		burst[i] = &kgo.Record{Topic: "t", Value: []byte("miss")}
+		if i%4 == 3 {
+			burst[i].Value = []byte("hit")
+		}
+	}
+	s, err := NewSearch(Filter{Text: "hit"}, View{Length: 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown, skipped, errComplete := 0, 0, errors.New("complete")
+	count := func(counter *int, n int) error {
+		if *counter += n; shown+skipped >= len(burst)/4 {
+			return errComplete
+		}
+		return nil
+	}
+	s.Progress = func(Progress) error { produce(t, kafka, burst...); return nil } // called once, at the start
+	s.Found = func(rows []*Row) error { return count(&shown, len(rows)) }
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err = open(t, kafka).Follow(ctx, s, func(n int) error { return count(&skipped, n) })
+	if !errors.Is(err, errComplete) || shown < followedMax || shown+skipped != len(burst)/4 {
+		t.Errorf("%d rows were shown and %d skipped (%v), want at least %d shown, and 250 in total", shown, skipped, err, followedMax)
+	}
+}

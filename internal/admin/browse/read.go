@@ -66,7 +66,8 @@ func (t *Topic) Scan(ctx context.Context, of Ranges, visit func(*kgo.Record, Out
 	})
 }
 
-// follow calls visit with newly produced batches until ctx is done.
+// follow calls visit with newly produced batches until ctx is done. The first batch is empty, and
+// marks the point from which no record is missed.
 func (t *Topic) follow(ctx context.Context, visit func(batch) error) error {
 	ends, err := t.readableRanges(ctx)
 	if err != nil {
@@ -78,6 +79,9 @@ func (t *Topic) follow(ctx context.Context, visit func(batch) error) error {
 	}
 	for index, each := range ends {
 		upcoming[index] = Range{each.To, math.MaxInt64}
+	}
+	if err := visit(batch{}); err != nil {
+		return err
 	}
 	return t.fetch(ctx, upcoming, liveMaxWait, visit)
 }

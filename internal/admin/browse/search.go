@@ -169,12 +169,14 @@ const (
 	followPause = 250 * time.Millisecond
 )
 
-// Follow delivers the rows of new records in arrival order until ctx is done. It drops rows beyond
-// followedMax per second, and reports their number to skipped.
+// Follow delivers the rows of new records in arrival order until ctx is done. It drops matches beyond
+// followedMax per second, and reports their number to skipped. The first call of s.Progress reports
+// that it has started.
 func (t *Topic) Follow(ctx context.Context, s Search, skipped func(int) error) error {
 	var rows []*Row
-	dropped, start := 0, time.Now()
-	var progress, reported Progress
+	var start, second time.Time // of the rows that are being collected, and of those in delivered
+	delivered, dropped := 0, 0
+	progress, reported := Progress{}, Progress{Read: -1}
 	flush := func() error {
 		if s.Progress != nil && progress != reported {
 			reported = progress
@@ -196,16 +198,25 @@ func (t *Topic) Follow(ctx context.Context, s Search, skipped func(int) error) e
 		return nil
 	}
 	return t.follow(ctx, func(b batch) error {
+		if time.Since(second) >= time.Second {
+			second, delivered = time.Now(), 0
+		}
 		err := b.each(ctx, largeBatch, func(record *kgo.Record, outcome Outcome) error {
-			if len(rows) >= int(followedMax*followPause/time.Second) {
+			if delivered == followedMax && s.All { // Formatting the row would be wasted.
 				dropped++
-			} else if row := s.row(record, &progress); row != nil {
+				return nil
+			}
+			switch row := s.row(record, &progress); {
+			case row == nil:
+			case delivered == followedMax:
+				dropped++
+			default:
 				row.Transaction = outcome
-				rows = append(rows, row)
+				rows, delivered = append(rows, row), delivered+1
 			}
 			return nil
 		}, func(offsets Range) error {
-			dropped += int(offsets.To - offsets.From)
+			progress.Omitted += offsets.To - offsets.From
 			return nil
 		})
 		if err != nil || time.Since(start) < followPause {

@@ -74,6 +74,21 @@ func Inspect(ctx context.Context, client *kgo.Client, electionTimeout time.Durat
 	}
 }
 
+// ProbeBrokers returns the brokers that don't respond, although the metadata lists them as running.
+// Without an active controller, a dead broker stays in the metadata indefinitely.
+func ProbeBrokers(ctx context.Context, client *kgo.Client) (unreachable []int32, err error) {
+	c, err := probeNodes(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range c.Nodes {
+		if n.Unreachable {
+			unreachable = append(unreachable, n.ID)
+		}
+	}
+	return unreachable, nil
+}
+
 // view is the cluster as one node describes it.
 type view struct {
 	*kmsg.DescribeClusterResponse

@@ -10,14 +10,14 @@ export class Problem extends Error {
   }
 }
 
+// disconnected throws the Problem for a request that has failed without a complete response.
+function disconnected(e) {
+  if (e.name === "AbortError") throw e;
+  throw new Problem(e.name === "TimeoutError" ? "The node does not respond." : "The node can't be reached.", 0);
+}
+
 async function request(path, options) {
-  let response;
-  try {
-    response = await fetch(`api/${path}`, options);
-  } catch (e) {
-    if (e.name === "AbortError") throw e;
-    throw new Problem(e.name === "TimeoutError" ? "The node does not respond." : "The node can't be reached.", 0);
-  }
+  const response = await fetch(`api/${path}`, options).catch(disconnected);
   if (response.ok) return response;
   const {error: text, field} = await response.json().catch(() => ({error: `The node responded with HTTP ${response.status}.`}));
   if (response.status === 401 && path !== "login") window.dispatchEvent(new CustomEvent("logged-out", {detail: text}));
@@ -25,10 +25,10 @@ async function request(path, options) {
 }
 
 // get sends a GET request. It omits parameters that are empty or false.
-export async function get(path, parameters = {}, signal = undefined) {
+export async function get(path, parameters = {}, signal) {
   const given = Object.entries(parameters).filter(([, value]) => value !== "" && value !== false && value !== null && value !== undefined);
   const query = new URLSearchParams(given.map(([name, value]) => [name, value === true ? "1" : value]));
-  return (await request(`${path}?${query}`, {signal})).json();
+  return (await request(`${path}?${query}`, {signal})).json().catch(disconnected);
 }
 
 const postOptions = (body, signal) => ({
@@ -36,14 +36,14 @@ const postOptions = (body, signal) => ({
 });
 
 // post sends a POST request with a JSON body.
-export const post = async (path, body = {}, signal = undefined) => (await request(path, postOptions(body, signal))).json();
+export const post = async (path, body = {}, signal) => (await request(path, postOptions(body, signal))).json().catch(disconnected);
 
 // lines sends a POST request, and yields each line of the streamed JSON response.
 export async function* lines(path, body, signal) {
   const reader = (await request(path, postOptions(body, signal))).body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (;;) {
-    const {value, done} = await reader.read();
+    const {value, done} = await reader.read().catch(disconnected);
     if (done) return;
     const parts = (rest + value).split("\n");
     rest = parts.pop();

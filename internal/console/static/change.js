@@ -8,7 +8,7 @@ import {submitting} from "./fields.js";
 //   title    the heading of the form
 //   fields   the form's elements; without them, the dialog starts with the preview
 //   request  returns the request body for the completed form
-//   done     is called after the change is applied
+//   done     is called after the change is applied; the page's values are refreshed in any case
 //   again    keeps the form open for another change
 export function change({title, fields, request, done, again = false}) {
   const dialog = h("dialog", {onclose: () => dialog.remove()});
@@ -26,11 +26,15 @@ export function change({title, fields, request, done, again = false}) {
     const heading = h("h2", {tabindex: "-1"}, plan.title);
     const {confirm, typed} = confirmation(plan);
     const apply = async () => {
-      await post("apply", {id: plan.id, topic: typed?.value.trim()});
+      await post("apply", {id: plan.id, topic: typed?.value.trim()}).catch(e => {
+        if (e.status === 0 || e.status === 504) e.message += " The change may or may not have been made.";
+        throw e;
+      });
       made = `Done: ${plan.title}.`;
       if (again) form();
       else close();
       done?.();
+      dispatchEvent(new Event("changed"));
     };
     const back = h("button", {type: "button", onclick: fields ? form : submitting(preview)}, fields ? "Back" : "Preview again");
     fill(dialog, h("form", {onsubmit: submitting(apply)},

@@ -1,30 +1,22 @@
 // The busiest and the throttled clients of each node.
 
-import {get} from "./api.js";
-import {choice, debounce, field, fill, h} from "./dom.js";
+import {fill, h} from "./dom.js";
+import {searchFilter} from "./filters.js";
 import {bytes, duration, rate} from "./format.js";
-import {table} from "./table.js";
-import {every} from "./topics.js";
+import {list} from "./list.js";
 
 const nameOf = text => h("bdi", {title: text}, text || "–");
 
 export function showClients(place, _, signal) {
-  const reload = () => list.reload();
-  const search = h("input", {type: "search", placeholder: "Name or host  ( / )", oninput: debounce(reload)});
-  const node = h("input", {placeholder: "all", oninput: debounce(reload)});
-  const by = choice({onchange: reload}, [["", "client"], ["client-id", "client ID"], ["user", "user"], ["host", "host"]]);
-  const throttled = choice({onchange: reload}, [["", "all"], ["1", "only throttled"]]);
-  const missing = h("p.warning", {hidden: true, role: "status"});
-  const list = table({
-    signal, key: c => JSON.stringify([c.broker, c.client_id, c.user, c.host]), empty: "No matching clients.",
-    async load(part) {
-      const page = await get("clients", {...part, search: search.value, node: node.value, by: by.value, throttled: throttled.value}, signal);
-      missing.hidden = !page.missing;
-      missing.textContent = `The list is incomplete: ${page.missing}`;
-      return page;
-    },
+  const clients = list({
+    signal, path: "clients", key: c => JSON.stringify([c.broker, c.client_id, c.user, c.host]), none: "No client is active.", noMatch: "No matching clients.",
+    filters: [
+      searchFilter("Name or host"), {name: "node", label: "Nodes", type: "text", placeholder: "all"},
+      {name: "by", label: "One row per", type: [["", "client"], ["client-id", "client ID"], ["user", "user"], ["host", "host"]], hidesNothing: true},
+      {name: "throttled", label: "Show", type: [["", "all"], ["1", "only throttled"]]},
+    ],
     columns: [
-      {name: "Client", kind: "main", cell: c => nameOf(c[by.value] ?? c.client_id)},
+      {name: "Client", kind: "main", cell: c => nameOf(c[clients.filters().by] ?? c.client_id)},
       {name: "User", kind: "broad.wide", cell: c => nameOf(c.user)},
       {name: "Host", kind: "broad.wide", cell: c => nameOf(c.host)},
       {name: "Node", kind: "number.short.wide", cell: c => String(c.broker)},
@@ -36,8 +28,5 @@ export function showClients(place, _, signal) {
   });
   fill(place, h("h1", "Clients"),
     h("p.note", "Rates of the last 10 to 20 seconds. Throttle is the latest delay that a ", h("a", {href: "#/access/quotas"}, "quota"), " has imposed."),
-    h("form.bar", {onsubmit: event => event.preventDefault()}, field("Search", search), field("Node", node), field("One row per", by), field("Show", throttled)),
-    missing, list.element);
-  reload();
-  every(5000, () => list.refresh(), signal);
+    clients.element);
 }

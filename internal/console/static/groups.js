@@ -1,19 +1,20 @@
 import {get} from "./api.js";
 import {changeButton} from "./change.js";
-import {choice, facts, field, fill, h, debounce} from "./dom.js";
+import {choice, facts, field, fill, h} from "./dom.js";
 import {hoursAgo, textInput, timeInput} from "./fields.js";
+import {searchFilter} from "./filters.js";
 import {duration, number} from "./format.js";
+import {list} from "./list.js";
+import {load} from "./load.js";
 import {table} from "./table.js";
-import {every, linkTo} from "./topics.js";
+import {linkTo} from "./topics.js";
 
 const link = name => `#/groups/${encodeURIComponent(name)}`;
 const stateOf = state => h(`span.state.${{Stable: "good", Empty: "soft"}[state] ?? "unsure"}`, state.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase());
 
-// groupTable lists the groups that match the parameters which query returns.
-function groupTable(signal, query, empty) {
-  return table({
-    signal, key: group => group.name, empty,
-    load: part => get("groups", {...part, ...query()}, signal),
+function groupList(options) {
+  return list({
+    ...options, path: "groups", key: group => group.name,
     columns: [
       {name: "Group", kind: "main", cell: group => h("a", {href: link(group.name), title: group.name}, group.name)},
       {name: "Type", kind: "word.wide", sort: "type", cell: group => group.type.toLowerCase()},
@@ -25,26 +26,19 @@ function groupTable(signal, query, empty) {
 
 // showGroupsOf shows the groups that read a topic, with their lag in that topic.
 export function showGroupsOf(place, topic, signal) {
-  const list = groupTable(signal, () => ({topic: topic.name}), "No group reads this topic, or you lack permission to see them.");
-  fill(place, list.element);
-  list.reload();
-  every(10_000, () => list.refresh(), signal);
+  fill(place, groupList({signal, query: {topic: topic.name}, everyMs: 10_000, none: "No group that you may see reads this topic."}).element);
 }
 
 export function showGroups(place, [name], signal) {
   if (name !== undefined) return showGroup(place, name, signal);
-  const search = h("input", {type: "search", placeholder: "Name  ( / )", oninput: debounce(() => list.reload())});
-  const list = groupTable(signal, () => ({search: search.value}), "No matching groups, or you lack permission to see them.");
-  fill(place, h("h1", "Groups"), h("form.bar", {onsubmit: event => event.preventDefault()}, field("Search", search)), list.element);
-  list.reload();
-  every(5000, () => list.refresh(), signal);
+  fill(place, h("h1", "Groups"), groupList({signal, filters: [searchFilter("Name")], none: "There are no groups that you may see.", noMatch: "No matching groups."}).element);
 }
 
-async function showGroup(place, name, signal) {
+function showGroup(place, name, signal) {
   const figures = h("div"), members = h("tbody"), membersTable = h("section", h("h2", "Members"), h("table.plain", h("thead", h("tr", h("th", "Client"), h("th", "Host"), h("th.number", "Partitions"), h("th.wide", "Member ID"))), members));
   const note = h("p.note"), settings = h("section");
-  const list = table({
-    signal, key: p => `${p.topic}/${p.partition}`, empty: "The group has no offsets and no assigned partitions.",
+  const partitions = table({
+    signal, key: p => `${p.topic}/${p.partition}`,
     columns: [
       {name: "Topic", kind: "main", cell: p => h("a", {href: linkTo(p.topic)}, p.topic)},
       {name: "Partition", kind: "number", cell: p => String(p.partition)},
@@ -53,40 +47,33 @@ async function showGroup(place, name, signal) {
       {name: "Lag", kind: "number", cell: p => number(p.lag)},
       {name: "Time lag", kind: "number.wide", cell: p => duration(p.behind)},
       {name: "Consumer", kind: "word.wide", cell: p => p.member || h("span.note", "none")},
-      {name: "", kind: "short.wide", cell: p => p.lag > 0 && p.current >= 0 ? changeButton("Skip", () => setOffsets(name, update, p)) : ""},
+      {name: "", kind: "short.wide", cell: p => p.lag > 0 && p.current >= 0 ? changeButton("Skip", () => setOffsets(name, p)) : ""},
     ],
   });
-  const refresh = async () => {
-    const group = await get("group", {name}, signal);
+  const draw = group => {
     fill(figures, facts([
       ["State", stateOf(group.state)], ["Type", group.type.toLowerCase()], ["Members", number(group.members.length)], ["Lag", number(group.lag)],
       ["Time lag", duration(group.behind)], ["Coordinator", group.coordinator], ["Assignor", group.assignor || null],
     ]), (group.blocked ?? []).map(reason => h("p.problem", reason)));
     fill(settings, group.settings ? [h("h2", "Settings"), h("table.plain", h("thead", h("tr", h("th", "Key"), h("th", "Value"))),
       h("tbody", Object.entries(group.settings).map(([key, value]) => h("tr", h("td", key), h("td", h("bdi", value))))))] : []);
-    list.set(group.partitions);
-    note.textContent = group.total > group.partitions.length ? `These ${number(group.partitions.length)} of ${number(group.total)} partitions are the furthest behind.` : "";
+    partitions.set(group.partitions);
+    note.textContent = group.total === 0 ? "The group has no offsets and no assigned partitions."
+      : group.total > group.partitions.length ? `These ${number(group.partitions.length)} of ${number(group.total)} partitions are the furthest behind.` : "";
     membersTable.hidden = group.members.length === 0;
     fill(members, group.members.map(m => h("tr", h("td", h("bdi", m.client)), h("td", m.host), h("td.number", number(m.partitions)), h("td.wide", h("bdi", m.id)))));
   };
-  const update = () => refresh().catch(() => {}); // On failure, keep the old data.
-  fill(place, h("p.trail", h("a", {href: "#/groups"}, "Groups")), h("h1.name", name), figures,
-    h("div.bar", changeButton("Set offsets", () => setOffsets(name, update)), changeButton("Delete group", {
-      title: "Delete group", request: () => ({kind: "delete group", group: name}), done: () => { location.hash = "#/groups"; },
-    })), h("h2", "Partitions"), list.element, note, membersTable, settings);
-  membersTable.hidden = true;
-  try {
-    await refresh();
-  } catch (e) {
-    if (e.name !== "AbortError") fill(place, h("p.trail", h("a", {href: "#/groups"}, "Groups")), h("h1.name", name), h("p.problem", {role: "alert"}, e.message));
-    return;
-  }
-  every(10_000, update, signal);
+  const tools = h("div.bar", changeButton("Set offsets", () => setOffsets(name)), changeButton("Delete group", {
+    title: "Delete group", request: () => ({kind: "delete group", group: name}), done: () => { location.hash = "#/groups"; },
+  }));
+  const content = [figures, tools, h("h2", "Partitions"), partitions.element, note, membersTable, settings];
+  fill(place, h("p.trail", h("a", {href: "#/groups"}, "Groups")), h("h1.name", name),
+    load({signal, request: signal => get("group", {name}, signal), content, draw}).element);
 }
 
 // setOffsets returns the form that moves a group's offsets. Given the row of a partition, the form
 // starts out skipping its next record.
-function setOffsets(group, done, row) {
+function setOffsets(group, row) {
   const topic = textInput("topic", {placeholder: "all topics with offsets", value: row?.topic});
   const partitions = textInput("partitions", {placeholder: "all partitions", value: row?.partition});
   const to = choice({onchange: adapt}, [["earliest", "the first record"], ["latest", "the end, for new records only"], ["time", "a time"], ["offset", "an offset"], ["shift", "the current offset plus a number"], ["skip", "the record after the next one"]], row && "skip");
@@ -98,7 +85,7 @@ function setOffsets(group, done, row) {
   }
   adapt();
   return {
-    title: `Set offsets of group ${group}`, done, fields: [field("Topic", topic), field("Partitions", partitions), field("Resume at", to), offsetField, momentField],
+    title: `Set offsets of group ${group}`, fields: [field("Topic", topic), field("Partitions", partitions), field("Resume at", to), offsetField, momentField],
     request: () => ({kind: "set offsets", group, topic: topic.value.trim(), partitions: partitions.value, to: to.value, offset: offset.value, time: moment.read()}),
   };
 }

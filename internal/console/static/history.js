@@ -1,10 +1,8 @@
 // The history of administrative changes.
 
-import {get} from "./api.js";
-import {choice, debounce, field, fill, h} from "./dom.js";
-import {timeInput} from "./fields.js";
+import {fill, h} from "./dom.js";
 import {time} from "./format.js";
-import {table} from "./table.js";
+import {list} from "./list.js";
 
 const kinds = ["topic", "group", "share-group", "broker", "cluster", "client-metrics", "acl", "user", "quota", "token", "subject"];
 
@@ -23,15 +21,12 @@ function showChange(c) {
 }
 
 export function showHistory(place, _, signal) {
-  const reload = () => list.reload();
-  const name = h("input", {type: "search", placeholder: "Exact name  ( / )", oninput: debounce(reload)});
-  const kind = choice({onchange: reload}, [["", "all"], ...kinds.map(each => [each, each])]);
-  const user = h("input", {type: "text", oninput: debounce(reload)});
-  const [since, until] = ["since", "until"].map(each => timeInput(each, ""));
-  since.input.onchange = until.input.onchange = reload;
-  const list = table({
-    signal, key: c => String(c.id), open: showChange, empty: "No matching changes.",
-    load: part => get("history", {...part, name: name.value, kind: kind.value, user: user.value, since: since.read(), until: until.read()}, signal),
+  const changes = list({
+    signal, path: "history", key: c => String(c.id), open: showChange, none: "There are no changes that you may see.", noMatch: "No matching changes.",
+    filters: [
+      {name: "name", label: "Resource", type: "search", placeholder: "Exact name  ( / )"}, {name: "kind", label: "Kind", type: [["", "all"], ...kinds.map(each => [each, each])]},
+      {name: "user", label: "User", type: "text"}, {name: "since", label: "From", type: "time"}, {name: "until", label: "To", type: "time"},
+    ],
     columns: [
       {name: "ID", kind: "number.short", cell: c => String(c.id)},
       {name: "Time", kind: "broad.wide", cell: c => time(c.timeMs)},
@@ -43,7 +38,5 @@ export function showHistory(place, _, signal) {
   });
   fill(place, h("h1", "Changes"),
     h("p.note", "The latest changes first; select one to see it in full. To restore a deleted topic, a group's offsets, a setting or ACLs, run ", h("code", "odradek undo ID"), "."),
-    h("form.bar", {onsubmit: event => event.preventDefault()}, field("Resource", name), field("Kind", kind), field("User", user), field("From", since.input), field("To", until.input)),
-    list.element);
-  reload();
+    changes.element);
 }

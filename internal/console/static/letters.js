@@ -2,8 +2,10 @@
 
 import {get} from "./api.js";
 import {changeButton} from "./change.js";
-import {field, fill, h} from "./dom.js";
+import {fill, h} from "./dom.js";
+import {filterBar, searchFilter} from "./filters.js";
 import {count, exactTime, time} from "./format.js";
+import {load} from "./load.js";
 import {textOf} from "./records.js";
 import {table} from "./table.js";
 import {linkTo} from "./topics.js";
@@ -13,11 +15,15 @@ const placeOf = ({partition, offset}) => `${partition}:${offset}`;
 const recordLink = (topic, {partition, offset}, text) => h("a", {href: `${linkTo(topic)}?from=offset&partition=${partition}&offset=${offset}`, title: text}, text);
 
 export function showLetters(place, topic, signal) {
-  let page = {rows: []}, selected = new Set(), turn = 0;
-  const search = h("input", {type: "search", placeholder: "Text  ( / )"}), sent = h("input", {type: "checkbox", onchange: () => load()});
-  const status = h("output"), more = h("button", {type: "button", hidden: true, onclick: () => load(page.next)}, "Next page");
+  let page = {rows: []}, selected = new Set(), from = {};
+  const turnTo = place => {
+    from = place;
+    source.reload();
+  };
+  const bar = filterBar([searchFilter("Text"), {name: "sent", label: "Also those already sent", type: "checkbox"}], () => turnTo({}));
+  const status = h("output"), more = h("button", {type: "button", onclick: () => turnTo(page.next)}, "Next page");
   const send = changeButton("Send back", () => ({
-    title: "Send back dead letters", done: load,
+    title: "Send back dead letters", done: () => turnTo({}),
     request: () => ({kind: "send letters", topic: topic.name, letters: [...selected].map(({partition, offset}) => ({partition, offset}))}),
   }));
   const box = l => h("input", {type: "checkbox", "aria-label": `Select letter ${placeOf(l)}`, checked: selected.has(l), disabled: l.state !== "ready", onchange: () => {
@@ -44,28 +50,18 @@ export function showLetters(place, topic, signal) {
     list.set(page.rows);
   }
 
-  function show(loaded, text) {
-    page = loaded;
-    status.textContent = text;
-    more.hidden = !page.next;
-    select([]);
-  }
-
-  async function load(from = {}) {
-    const mine = ++turn;
-    show({rows: []}, "Reading");
-    try {
-      const loaded = await get("letters", {topic: topic.name, search: search.value, sent: sent.checked, ...from}, signal);
-      if (mine !== turn) return;
-      if (loaded.rows.length > 0 && !loaded.rows.some(l => l.source)) show(loaded, "These records have no dead-letter headers of share groups, Kafka Connect, Kafka Streams or Spring Kafka.");
-      else show(loaded, `${count(loaded.rows.length, "letter")}${loaded.next ? " on this page" : ""}. ${loaded.warning ?? ""}`);
-    } catch (e) {
-      if (mine === turn) status.textContent = e.message;
-    }
-  }
-
-  fill(place,
-    h("form.bar.search", {onsubmit: event => { event.preventDefault(); load(); }}, search, h("button.primary", "Search"), field("Also those already sent", sent)),
-    h("p.progress", status, h("button.end", {type: "button", onclick: () => select(page.rows.filter(l => l.state === "ready"))}, "Select all"), send), list.element, more);
-  load();
+  const source = load({
+    signal, everyMs: 0, isSlow: true, // It reads the whole topic, and a refresh would clear the selection.
+    request: signal => get("letters", {topic: topic.name, ...bar.values(), ...from}, signal),
+    content: [h("p.progress", status, h("button.end", {type: "button", onclick: () => select(page.rows.filter(l => l.state === "ready"))}, "Select all"), send), list.element, more],
+    draw(loaded) {
+      page = loaded;
+      status.textContent = page.rows.length > 0 && !page.rows.some(l => l.source)
+        ? "These records have no dead-letter headers of share groups, Kafka Connect, Kafka Streams or Spring Kafka."
+        : `${count(page.rows.length, bar.values().search ? "matching letter" : "letter")}${page.next ? " on this page" : ""}. ${page.warning ?? ""}`;
+      more.hidden = !page.next;
+      select([]);
+    },
+  });
+  fill(place, bar.element, source.element);
 }

@@ -6,6 +6,7 @@ import {showClients} from "./clients.js";
 import {fill, h} from "./dom.js";
 import {showGroups} from "./groups.js";
 import {showHistory} from "./history.js";
+import {staleNotice} from "./load.js";
 import {completeLogin, logIn} from "./login.js";
 import {showMoves, showOverview} from "./overview.js";
 import {showSchemas} from "./schemas.js";
@@ -13,8 +14,7 @@ import {showTopic} from "./topic.js";
 import {showTopics} from "./topics.js";
 
 // pages is keyed by the first path segment after #/. Each page receives the element to fill, the
-// remaining segments, a signal that aborts when the user leaves the page, the query parameters and
-// the session.
+// remaining segments, a signal that aborts when the user leaves the page, and the session.
 const pages = {
   overview: {name: "Overview", show: showOverview},
   topics: {name: "Topics", show: (place, rest, ...more) => (rest.length > 0 ? showTopic : showTopics)(place, rest, ...more)},
@@ -42,27 +42,29 @@ function frame() {
   session.user === "ANONYMOUS" && !session.logins.password && !session.logins.token && document.querySelector(".who").remove();
 }
 
-// parseHash splits the URL fragment into path segments and query parameters.
-function parseHash() {
-  const [path, query] = location.hash.replace(/^#\/?/, "").split("?");
+// pathSegments returns the path in the URL fragment.
+function pathSegments() {
+  const [path] = location.hash.replace(/^#\/?/, "").split("?");
   const plain = part => { try { return decodeURIComponent(part); } catch { return part; } }; // may be malformed
-  return [path.split("/").filter(part => part !== "").map(plain), new URLSearchParams(query)];
+  return path.split("/").filter(part => part !== "").map(plain);
 }
 
 function show() {
   leave.abort();
   leave = new AbortController();
-  const [[name = Object.keys(pages)[0], ...rest], parameters] = parseHash();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  const [name = Object.keys(pages)[0], ...rest] = pathSegments();
   for (const link of document.querySelectorAll("nav a")) {
     if (link.dataset.page === name) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
   const page = pages[name];
   document.title = `${rest[0] ?? page?.name ?? "odradek"} · odradek`;
-  fill(main);
+  const place = h("div");
+  fill(main, staleNotice, place);
   scrollTo(0, 0);
-  if (!page) return fill(main, h("h1", "Page not found"));
-  page.show(main, rest, leave.signal, parameters, session);
+  if (!page) return fill(place, h("h1", "Page not found"));
+  page.show(place, rest, leave.signal, session);
 }
 
 async function logOut() {

@@ -55,10 +55,10 @@ export function produce(topic, session, done, like = undefined) {
   const headers = h("textarea", {name: "headers", rows: "2", spellcheck: "false", placeholder: "name: value", value: originalLines.join("\n")});
   const lines = () => headers.value.split("\n").filter(line => line.trim() !== "");
   change({
-    title: `Produce a record to ${topic}`, again: true, done,
+    title: `Produce a record to ${topic.name}`, again: true, done,
     fields: [key.element, value.element, h("fieldset", h("legend", "Headers, one per line"), headers), field("Partition", partition)],
     request: () => checkSize({
-      kind: "produce", topic, key: key.read(), value: value.read(), partition: partition.value,
+      kind: "produce", topic: topic.name, key: key.read(), value: value.read(), partition: partition.value,
       keyMessage: key.message(), valueMessage: value.message(),
       original: like && {partition: like.partition, offset: like.offset, headers: uneditedHeaders(lines(), originalLines)},
       headers: lines(),

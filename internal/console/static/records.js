@@ -1,15 +1,15 @@
 // The record browser: it pages through a topic from any position, searches it, or follows new
 // records.
 
-import {get, lines} from "./api.js";
-import {choice, copyButton, field, fill, h} from "./dom.js";
-import {hoursAgo, markField, textInput, timeInput} from "./fields.js";
-import {bytes, count, exactTime, number, time} from "./format.js";
+import {get} from "./api.js";
+import {copyButton, fill, h, showError} from "./dom.js";
+import {markField} from "./fields.js";
+import {storeInURL, valuesInURL} from "./filters.js";
+import {bytes, exactTime, number, time} from "./format.js";
+import {load, redraw} from "./load.js";
 import {produce} from "./produce.js";
+import {Search, searchForm} from "./search.js";
 import {table} from "./table.js";
-
-const pageSize = 100; // records per search request
-const liveMax = 2000; // records kept in the live view
 
 const hasSchema = ({schema, guid}) => Boolean(schema || guid);
 const isJSON = shown => shown.kind === "json" || hasSchema(shown);
@@ -26,25 +26,17 @@ export function textOf(shown) {
   return h("bdi", {class: kind === "hex" ? "hex" : null}, cut ? text + "…" : text);
 }
 
-export function showRecords(place, topic, signal, parameters, session) {
-  const given = name => parameters.get(name) ?? "";
-  const from = choice({onchange: adapt}, [["newest", "Newest first"], ["oldest", "Oldest first"], ["offset", "From an offset"], ["time", "From a time"], ["live", "Live"]], given("from") || "newest");
-  const offset = textInput("offset", {value: given("offset")}), moment = timeInput("time", given("time") || hoursAgo(1));
-  const partition = textInput("partition", {class: "short", placeholder: "all", value: given("partition"), title: "A partition, or several: 0, 3, 7"});
-  const how = choice({onchange: adapt}, [["text", "text"], ["field", "field"]], given("field") ? "field" : "text");
-  const where = choice({}, [["", "everything"], ["key", "key"], ["value", "value"], ["headers", "headers"]], given("in"));
-  const text = h("input", {type: "search", placeholder: "Text  ( / )", value: given("text") || given("field")});
-  const equals = h("input", {placeholder: "value", value: given("equals")});
-  const go = h("button.primary", "Search"), stop = h("button", {type: "button", hidden: true, onclick: () => end()}, "Stop");
-  const more = h("button", {type: "button", hidden: true, onclick: () => run(next)}, "More records");
-  const bar = h("progress", {hidden: true}), status = h("output");
+export function showRecords(place, topic, signal, session) {
+  const form = searchForm(valuesInURL());
+  const stop = h("button", {type: "button", onclick: () => reading.abort()}, "Stop");
+  const more = h("button", {type: "button", onclick: read});
+  const bar = h("progress"), status = h("output"), problem = h("p.problem", {role: "alert"});
   const exportLink = h("a.button.end", {download: "", title: "Download all records that this search finds, as JSON Lines"}, "Export");
   const detail = h("aside.detail", {hidden: true, "aria-label": "Record"});
-  const offsetField = field("Offset", offset), momentField = field(moment.label, moment.input), equalsField = field("=", equals);
-  let rows = [], next, search = new AbortController(), began, undecoded, problem;
+  let search, drawnRows, reading = new AbortController(), opened = new AbortController();
 
   const list = table({
-    signal, key: r => `${r.partition}-${r.offset}`, open: r => open(r), empty: "",
+    signal, key: r => `${r.partition}-${r.offset}`, open,
     columns: [
       {name: "Time", kind: "when", cell: r => h("time", {title: exactTime(r.time)}, time(r.time))},
       {name: "Partition", kind: "number.wide", cell: r => String(r.partition)},
@@ -55,140 +47,73 @@ export function showRecords(place, topic, signal, parameters, session) {
     ],
   });
 
-  // adapt shows the inputs that apply to the selected options.
-  function adapt() {
-    offsetField.hidden = from.value !== "offset";
-    momentField.hidden = from.value !== "time";
-    equalsField.hidden = how.value !== "field";
-    text.placeholder = how.value === "field" ? "customer.city" : "Text  ( / )";
+  function draw(isRunning, error) {
+    const {rows, progress, isLive} = search;
+    if (rows !== drawnRows) list.set(drawnRows = rows);
+    showError(problem, error);
+    markField(place, error);
+    status.textContent = error?.status === 400 ? "" : error ? `Incomplete. ${search.describe(false)}` : search.describe(isRunning);
+    stop.hidden = !isRunning;
+    bar.hidden = !isRunning || isLive;
+    if (progress?.of > 0) Object.assign(bar, {max: progress.of, value: progress.read});
+    else bar.removeAttribute("value");
+    more.hidden = isRunning || !search.hasMore;
+    more.textContent = search.request.from === "newest" ? "Older records" : "Newer records";
+    exportLink.href = search.exportURL;
+    exportLink.style.visibility = isLive || error ? "hidden" : "";
   }
 
-  // searchRequest returns the search that the form describes.
-  function searchRequest() {
-    const byField = how.value === "field" && text.value !== "";
-    return {
-      topic: topic.name, partitions: partition.value, from: from.value, offset: offset.value, time: moment.read(), limit: pageSize,
-      filter: byField ? {field: text.value, equals: equals.value, in: where.value} : {text: text.value, in: where.value},
-    };
+  async function read() {
+    reading.abort();
+    const mine = reading = new AbortController();
+    draw(true);
+    const error = await search.read(AbortSignal.any([signal, mine.signal]), () => draw(true)).catch(e => e);
+    if (mine === reading) draw(false, mine.signal.aborted ? undefined : error);
   }
 
-  // updateURL stores the search in the URL, so that it can be shared.
-  function updateURL() {
-    const values = {from: from.value === "newest" ? "" : from.value, partition: partition.value, in: where.value};
-    if (from.value === "offset") values.offset = offset.value;
-    if (from.value === "time") values.time = moment.read();
-    values[how.value] = text.value;
-    if (how.value === "field") values.equals = equals.value;
-    const query = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== ""));
-    history.replaceState(null, "", `${location.hash.split("?")[0]}${query.size > 0 ? `?${query}` : ""}`);
+  // restart runs the search that is in the URL from its start.
+  function restart() {
+    close();
+    search = new Search(topic.name, valuesInURL());
+    read();
   }
 
-  function end() {
-    search.abort();
-    stop.hidden = bar.hidden = true;
-  }
-
-  async function run(on = undefined) {
-    end();
-    const mine = search = new AbortController();
-    signal.addEventListener("abort", () => mine.abort(), {signal: mine.signal});
-    if (!on) {
-      rows = [];
-      undecoded = 0;
-      problem = undefined;
-      list.set(rows);
-      close();
-    }
-    markField(place);
-    const wanted = searchRequest(), live = wanted.from === "live";
-    exportLink.href = `api/export?${new URLSearchParams({search: JSON.stringify(wanted)})}`;
-    exportLink.style.visibility = live ? "hidden" : "";
-    next = undefined;
-    more.hidden = true;
-    stop.hidden = false;
-    bar.hidden = live;
-    bar.removeAttribute("value");
-    began = Date.now();
-    let progress, skipped = 0;
-    const undecodedBefore = undecoded;
-    const showStatus = ended => {
-      const found = count(rows.length, "record");
-      if (live) status.textContent = ended ? `${found} received` : `Waiting for new records. ${found} so far${skipped > 0 ? `, and ${number(skipped)} too fast to show` : ""}`;
-      else if (!progress || wanted.filter.text === "" && ended) status.textContent = ended ? found : "Reading";
-      else status.textContent = `${found} found in ${number(progress.read)} of ${number(progress.of)}, ${bytes(progress.bytes)} read`;
-      if (progress?.omitted) status.textContent += `; left out: ${count(progress.omitted, "record")} in batches too large for the console`;
-      if (undecoded > 0) status.textContent += `; ${count(undecoded, "record")} not decoded, and searched only as bytes (${problem})`;
-    };
-    // offerMore shows the button for more records if any are left, and reports whether it did.
-    const offerMore = () => {
-      more.hidden = Object.keys(next?.left ?? {}).length === 0;
-      more.textContent = wanted.from === "newest" ? "Older records" : "Newer records";
-      return !more.hidden;
-    };
-    showStatus(false);
-    try {
-      for await (const line of lines("records", {...wanted, next: on}, mine.signal)) {
-        if (line.error) throw new Error(line.error);
-        if (line.rows && live) rows = [...line.rows.reverse(), ...rows].slice(0, liveMax);
-        else if (line.rows) rows = rows.concat(line.rows);
-        if (line.rows) list.set(rows);
-        if (line.skipped) skipped += line.skipped;
-        if (line.next) next = line.next;
-        if (line.progress) {
-          progress = line.progress;
-          undecoded = undecodedBefore + (progress.undecoded ?? 0);
-          problem ??= progress.problem;
-          if (progress.of > 0) { bar.max = progress.of; bar.value = progress.read; }
-        }
-        showStatus(false);
-      }
-      showStatus(true);
-      if (!offerMore() && !live) status.textContent += rows.length === 0 ? "." : ". No more records.";
-    } catch (e) {
-      if (mine !== search) return;
-      if (e.name === "AbortError") { showStatus(true); offerMore(); }
-      else status.textContent = e.message;
-      markField(place, e);
-    }
-    if (mine === search) stop.hidden = bar.hidden = true;
-  }
+  const produceButton = (text, like) => h("button", {type: "button", onclick: () => produce(topic, session, () => search.isLive || restart(), like)}, text);
 
   function close() {
+    opened.abort();
     if (detail.hidden) return;
     detail.hidden = true;
     place.classList.remove("split");
     list.deselect();
   }
 
-  async function open(row) {
-    const link = part => `api/data?${new URLSearchParams({topic: topic.name, partition: row.partition, offset: row.offset, part})}`;
+  function open(row) {
+    opened.abort();
+    opened = new AbortController();
+    const query = {topic: topic.name, partition: row.partition, offset: row.offset}, content = h("div");
+    const link = part => `api/data?${new URLSearchParams({...query, part})}`;
+    const source = load({
+      signal: AbortSignal.any([signal, opened.signal]), everyMs: 0, content, request: signal => get("record", query, signal),
+      draw: record => fill(content,
+        data("Key", record.key, link("key")), data("Value", record.value, link("value")),
+        h("p.bar", !record.headersCut && produceButton("Produce one like this", record)),
+        record.headers && h("section", h("h3", "Headers"), h("table", record.headers.map(each => h("tr", h("th", {scope: "row"}, textOf(each.name)), h("td", textOf(each.value))))))),
+    });
     detail.hidden = false;
     place.classList.add("split");
-    const around = content => fill(detail,
+    redraw(detail, () => fill(detail,
       h("header", h("h2", `Partition ${row.partition}, offset ${number(row.offset)}`),
         h("button", {type: "button", "aria-label": "Previous record", onclick: () => list.step(-1)}, "↑"), h("button", {type: "button", "aria-label": "Next record", onclick: () => list.step(1)}, "↓"),
         h("button", {type: "button", onclick: close}, "Close")),
-      h("p.note", h("time", time(row.time)), ` · ${exactTime(row.time)}`), row.transaction && h("p.warning", outcomes[row.transaction]), content);
-    around(h("p.note", "Reading"));
-    try {
-      const record = await get("record", {topic: topic.name, partition: row.partition, offset: row.offset}, signal);
-      around([
-        data("Key", record.key, link("key")), data("Value", record.value, link("value")),
-        h("p.bar", !record.headersCut && h("button", {type: "button", onclick: () => produce(topic.name, session, () => run(), record)}, "Produce one like this")),
-        record.headers && h("section", h("h3", "Headers"), h("table", record.headers.map(each => h("tr", h("th", {scope: "row"}, textOf(each.name)), h("td", textOf(each.value)))))),
-      ]);
-    } catch (e) {
-      if (e.name !== "AbortError") around(h("p.problem", {role: "alert"}, e.message));
-    }
+      h("p.note", h("time", time(row.time)), ` · ${exactTime(row.time)}`), row.transaction && h("p.warning", outcomes[row.transaction]), source.element));
   }
 
-  place.addEventListener("keydown", event => { if (event.key === "Escape" && !detail.hidden) close(); }, {signal});
-  adapt();
+  place.addEventListener("keydown", event => { if (event.key === "Escape") close(); }, {signal});
   fill(place,
-    h("form.bar.search", {onsubmit: event => { event.preventDefault(); updateURL(); run(); }},
-      field("Show", from), offsetField, momentField, field("Partition", partition), field("Find", how), field("in", where), text, equalsField, go, stop),
-    h("p.progress", bar, status, exportLink, h("button", {type: "button", onclick: () => produce(topic.name, session, () => run())}, "Produce a record")), h("div.columns", h("div.list", list.element, more), detail));
-  run();
+    h("form.bar.search", {onsubmit: event => { event.preventDefault(); storeInURL(form.read()); restart(); }}, form.fields, h("button.primary", "Search"), stop),
+    problem, h("p.progress", bar, status, exportLink, produceButton("Produce a record")), h("div.columns", h("div.list", list.element, more), detail));
+  restart();
 }
 
 const outcomes = {

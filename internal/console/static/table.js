@@ -1,167 +1,170 @@
-// Virtualized tables for long lists. Only the visible rows are rendered, and only the chunks near
-// them are requested.
+// @ts-check
+// Virtualized tables for long lists. Only the rows in and near the viewport are rendered.
 
 import {fill, h} from "./dom.js";
+import {redraw} from "./load.js";
 
-const chunk = 100; // rows per request
-const margin = 12; // rows rendered outside the viewport
+/** The number of rows that are rendered on each side of the viewport. */
+const margin = 12;
 
-// table creates a table with these options:
-//   columns  [{name, cell(row, before) → text or element, sort, kind}]; kind is the cells' CSS class: number, main, or wide (hidden on narrow screens)
-//   load     requests {from, count, sort, down}, and resolves to {total, rows}; without it, call set
-//   key      returns a row's identity, which is stable across refreshes
-//   open     called with a row that is clicked, or chosen with Enter
-//   empty    the text for an empty table
-//   signal   aborts requests when the user leaves the page
-export function table({columns, load, key, open, empty, signal}) {
-  let rows = new Map(), total = 0, sort = "", down = false, drawn = "", chosen, requested = new Set(), turn = 0, known = false;
-  let before = new Map(); // by key, for rates: [row, time, previous row, previous time]
-  const body = h("tbody"), head = h("tr"), note = h("p.note", {hidden: true, role: "status"});
-  const element = h("div.table", h("table", h("thead", head), body), note);
+/** @type {Record<string, number>} */
+const stepOfKey = {ArrowDown: 1, ArrowUp: -1, PageDown: 15, PageUp: -15};
 
-  const heads = () => fill(head, columns.map(column => {
-    const is = sort !== "" && sort === column.sort;
-    return h(`th.${column.kind ?? "text"}`, {"aria-sort": is ? (down ? "descending" : "ascending") : null, scope: "col"},
-      column.sort ? h("button.sort", {type: "button", onclick: () => order(column.sort)}, column.name, is ? (down ? " ↓" : " ↑") : "") : column.name);
-  }));
+/**
+ * @template Row
+ * @typedef {object} Column
+ * @property {string} name
+ * @property {(row: Row) => unknown} cell returns what fill accepts
+ * @property {string} [kind] the cells' CSS classes, such as number, main, or wide (hidden on narrow screens)
+ * @property {string} [sort] the key by which the server sorts this column
+ */
 
-  function order(by) {
-    if (sort === by && !down) sort = "";
-    else [sort, down] = [by, sort !== by];
-    heads();
-    reload();
-  }
+/**
+ * @template Row
+ * @typedef {object} TableOptions
+ * @property {AbortSignal} signal is aborted when the user leaves the page
+ * @property {Column<Row>[]} columns
+ * @property {(row: Row) => string} key returns a row's identity, which is stable across refreshes
+ * @property {(row: Row) => void} [open] is called with a row that is clicked, or chosen with Enter
+ * @property {(sort: string, down: boolean) => void} [sorted] is called when the user chooses an order
+ * @property {(first: number, last: number) => void} [scrolled] is called with the range of rendered rows
+ */
 
-  const height = () => parseFloat(getComputedStyle(element).getPropertyValue("--row"));
+/**
+ * @template Row
+ * @param {TableOptions<Row>} options
+ */
+export function table({signal, columns, key, open, sorted, scrolled}) {
+  /** @type {Row[]} */
+  let rows = [];
+  let from = 0; // the index of rows[0] in the whole list
+  let total = 0;
+  let rendered = "";
+  /** @type {string | undefined} */
+  let selected;
+  const body = h("tbody", {onkeydown: navigate});
+  const element = h("div.table", h("table", h("thead", header(columns, sorted)), body));
+  const rowHeight = () => Number.parseFloat(getComputedStyle(document.body).getPropertyValue("--row"));
 
   function inView() {
-    const top = body.getBoundingClientRect().top, tall = height();
-    const first = Math.max(0, Math.floor(-top / tall) - margin);
-    return [Math.min(first, total), Math.min(total, first + Math.ceil(window.innerHeight / tall) + 2 * margin)];
+    const first = Math.max(0, Math.floor(-body.getBoundingClientRect().top / rowHeight()) - margin);
+    return [Math.min(first, total), Math.min(total, first + Math.ceil(innerHeight / rowHeight()) + 2 * margin)];
   }
 
-  function draw(always = false) {
-    if (!element.isConnected) return;
+  function draw() {
     const [first, last] = inView();
-    if (!always && drawn === `${first}-${last}`) return;
-    drawn = `${first}-${last}`;
-    const focused = body.contains(document.activeElement) ? document.activeElement.closest("tr")?.dataset.index : undefined;
-    const space = n => n > 0 && h("tr.space", {"aria-hidden": "true"}, h("td"));
-    const above = space(first), below = space(total - last);
-    fill(body, above, Array.from({length: last - first}, (_, i) => line(first + i)), below);
-    if (above) above.firstChild.style.height = `${first * height()}px`;
-    if (below) below.firstChild.style.height = `${(total - last) * height()}px`;
-    if (focused !== undefined) focus(Number(focused));
-    note.hidden = !known || total > 0;
-    note.textContent = empty ?? "";
-    if (load) for (let i = Math.floor(first / chunk); i * chunk < last; i++) if (!requested.has(i)) loadChunk(i);
+    rendered = `${first},${last}`;
+    const lines = Array.from({length: last - first}, (_, i) => line(first + i));
+    redraw(body, () => fill(body, spacer(first * rowHeight()), lines, spacer((total - last) * rowHeight())));
+    scrolled?.(first, last);
   }
 
+  /** @param {number} index */
   function line(index) {
-    const row = rows.get(index);
-    if (row === undefined) return h("tr", {"data-index": index}, columns.map((column, i) => h(`td.${column.kind ?? "text"}`, i === 0 ? "…" : "")));
-    const name = key(row), [, , old, oldAt] = before.get(name) ?? [], now = before.get(name)?.[1];
-    const cells = columns.map(column => h(`td.${column.kind ?? "text"}`, column.cell(row, old && {row: old, ms: now - oldAt})));
-    const line = h("tr", {"data-index": index, "aria-selected": open ? String(name === chosen) : null, tabindex: open ? "0" : null}, cells);
-    if (open) line.addEventListener("click", event => { if (!event.target.closest("a, button")) choose(index); });
-    return line;
+    const row = rows[index - from];
+    const cells = columns.map(({kind = "text", cell}) => h(`td.${kind}`, row === undefined ? "" : cell(row)));
+    if (row === undefined) return h("tr", {"data-index": index}, cells);
+    const choice = open && {
+      tabindex: "0",
+      "aria-selected": String(key(row) === selected),
+      onclick: (/** @type {{target: Element}} */ {target}) => target.closest("a, button, input") || select(index),
+    };
+    return h("tr", {"data-index": index, "data-key": key(row), ...choice}, cells);
   }
 
-  function choose(index) {
-    const row = rows.get(index);
+  /** @param {number} index */
+  function select(index) {
+    const row = rows[index - from];
     if (row === undefined) return;
-    chosen = key(row);
-    draw(true);
-    open(row);
+    selected = key(row);
+    draw();
+    open?.(row);
   }
 
-  // focus moves the focus to a row or its link, and scrolls it into view.
+  /** @param {number} index */
   function focus(index) {
     const line = body.querySelector(`tr[data-index="${index}"]`);
-    (line?.querySelector("a") ?? line)?.focus({preventScroll: false});
+    (line?.querySelector("a") ?? line)?.focus();
   }
 
-  body.addEventListener("keydown", event => {
-    const line = event.target.closest("tr"), step = {ArrowDown: 1, ArrowUp: -1, PageDown: 15, PageUp: -15}[event.key];
-    if (!line) return;
-    const index = Number(line.dataset.index);
-    if (step) {
-      event.preventDefault();
-      const next = Math.max(0, Math.min(total - 1, index + step));
-      focus(next);
-      if (open && chosen !== undefined) choose(next);
-    } else if (event.key === "Enter" && open && event.target === line) choose(index);
-  });
+  /** @param {number} index */
+  const clamp = index => Math.max(0, Math.min(total - 1, index));
 
-  function remember(part) {
-    const now = Date.now();
-    for (const row of part) {
-      const [last, lastAt] = before.get(key(row)) ?? [];
-      before.set(key(row), [row, now, last, lastAt]);
-    }
+  /** @param {KeyboardEvent & {target: Element}} event */
+  function navigate(event) {
+    const line = event.target.closest("tr");
+    const index = Number(line?.dataset.index);
+    if (event.key === "Enter" && event.target === line) select(index);
+    else if (event.key in stepOfKey) {
+      focus(clamp(index + stepOfKey[event.key]));
+      if (selected !== undefined) select(clamp(index + stepOfKey[event.key]));
+    } else return;
+    event.preventDefault();
   }
 
-  async function loadChunk(i) {
-    requested.add(i);
-    const mine = turn;
-    try {
-      const part = await load({from: i * chunk, count: chunk, sort, down});
-      if (mine !== turn) return;
-      known = true;
-      failure(null);
-      if (part.total !== total) for (const index of [...rows.keys()]) if (index >= part.total) rows.delete(index);
-      total = part.total;
-      remember(part.rows);
-      part.rows.forEach((row, at) => rows.set(i * chunk + at, row));
-      draw(true);
-    } catch (e) {
-      if (e.name !== "AbortError" && mine === turn) failure(e);
-    }
-  }
-
-  // failure displays the error of a request, or clears it if e is null.
-  function failure(e) {
-    element.querySelector(".problem")?.remove();
-    if (e) element.prepend(h("p.problem", {role: "alert"}, e.message));
-  }
-
-  function reload() {
-    turn++;
-    rows = new Map();
-    requested = new Set();
-    return loadChunk(0);
-  }
-
-  const follow = () => draw();
+  const selectedIndex = () => from + rows.findIndex(row => key(row) === selected);
+  const follow = () => rendered === inView().join() || draw();
   addEventListener("scroll", follow, {passive: true, signal});
   addEventListener("resize", follow, {signal});
-  heads();
 
   return {
-    element, reload,
-    // refresh reloads the visible rows, and keeps showing the old ones until then.
-    refresh() {
-      const [first, last] = inView();
-      requested = new Set();
-      return Promise.all(Array.from({length: Math.max(1, Math.ceil(last / chunk) - Math.floor(first / chunk))}, (_, i) => loadChunk(Math.floor(first / chunk) + i)));
+    element,
+    /**
+     * set shows a list, or a part of it.
+     * @param {Row[]} part
+     */
+    set(part, length = part.length, firstIndex = 0) {
+      [rows, total, from] = [part, length, firstIndex];
+      draw();
     },
-    // set displays a complete list of rows.
-    set(all) {
-      known = true;
-      rows = new Map(all.entries());
-      total = all.length;
-      draw(true);
-    },
-    // deselect clears the selection, and moves the focus back to that row.
+    /** deselect clears the selection, and moves the focus back to that row. */
     deselect() {
-      const line = body.querySelector("[aria-selected=true]");
-      chosen = undefined;
-      draw(true);
-      if (line) focus(Number(line.dataset.index));
+      const index = selectedIndex();
+      selected = undefined;
+      draw();
+      focus(index);
     },
-    // step opens the row at the given distance from the selected one.
-    step(by) {
-      for (const [index, row] of rows) if (key(row) === chosen) return choose(Math.max(0, Math.min(total - 1, index + by)));
-    },
+    /**
+     * step opens the row at a distance from the selected one.
+     * @param {number} by
+     */
+    step: by => select(clamp(selectedIndex() + by)),
   };
+}
+
+/**
+ * spacer takes the place of the rows that are not rendered.
+ * @param {number} pixels
+ */
+function spacer(pixels) {
+  const cell = h("td");
+  cell.style.height = `${pixels}px`;
+  return pixels > 0 && h("tr.space", {"aria-hidden": "true"}, cell);
+}
+
+/**
+ * header returns the row of column names. A click on one sorts downward, then upward, then not at all.
+ * @template Row
+ * @param {Column<Row>[]} columns
+ * @param {TableOptions<Row>["sorted"]} sorted
+ */
+function header(columns, sorted) {
+  const element = h("tr");
+  /** @type {(sort: string, down: boolean) => void} */
+  const draw = (sort, down) => {
+    const cells = columns.map(({name, kind = "text", sort: by}) => {
+      if (!by) return h(`th.${kind}`, {scope: "col"}, name);
+      const [direction, arrow] = by !== sort ? [] : down ? ["descending", " ↓"] : ["ascending", " ↑"];
+      const onclick = () => {
+        const next = by === sort && !down ? "" : by;
+        redraw(element, () => draw(next, by !== sort));
+        sorted?.(next, by !== sort);
+      };
+      const button = h("button.sort", {type: "button", onclick}, name, arrow);
+      return h(`th.${kind}`, {scope: "col", "aria-sort": direction}, button);
+    });
+    fill(element, cells);
+  };
+  draw("", false);
+  return element;
 }
