@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,11 +12,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"odradek/broker"
 	"odradek/broker/base/passing"
+	"odradek/broker/protocol/permission"
 	"odradek/internal/node/web"
 )
 
@@ -61,6 +61,7 @@ type handler struct {
 	handle func(*call) (any, error)
 	access web.Access // web.Session, or web.Login for a handler that has no session
 	isLong bool       // requestTimeout does not apply
+	needs  needs
 }
 
 // routes holds the API's handlers, by method and path below /console/api/.
@@ -71,41 +72,30 @@ var routes = map[string]handler{
 	"POST callback":  {handle: logInWithCode, access: web.Login},
 	"POST logout":    {handle: logOut, access: web.Session},
 	"GET topics":     {handle: listTopics, access: web.Session},
-	"GET topic":      {handle: describeTopic, access: web.Session},
-	"GET partitions": {handle: listPartitions, access: web.Session},
-	"POST records":   {handle: searchRecords, access: web.Session, isLong: true},
-	"GET record":     {handle: limited(getRecord), access: web.Session},
-	"GET data":       {handle: limited(downloadData), access: web.Session},
+	"GET topic":      {handle: describeTopic, access: web.Session, needs: onTopic(permission.Describe)},
+	"GET partitions": {handle: listPartitions, access: web.Session, needs: onTopic(permission.Describe)},
+	"POST records":   {handle: searchRecords, access: web.Session, isLong: true, needs: onTopic(permission.Read)},
+	"GET record":     {handle: limited(getRecord), access: web.Session, needs: onTopic(permission.Read)},
+	"GET data":       {handle: limited(downloadData), access: web.Session, needs: onTopic(permission.Read)},
 	"GET export":     {handle: exportRecords, access: web.Session, isLong: true},
-	"GET letters":    {handle: listLetters, access: web.Session},
-	"GET node":       {handle: describeNode, access: web.Session},
+	"GET letters":    {handle: listLetters, access: web.Session, needs: onTopic(permission.Read)},
+	"GET node":       {handle: describeNode, access: web.Session, needs: onCluster(permission.DescribeConfigs)},
 	"GET groups":     {handle: listGroups, access: web.Session},
-	"GET group":      {handle: describeGroup, access: web.Session},
-	"GET clients":    {handle: listClients, access: web.Session},
+	"GET group":      {handle: describeGroup, access: web.Session, needs: onGroup(permission.Describe)},
+	"GET clients":    {handle: listClients, access: web.Session, needs: onCluster(permission.DescribeConfigs)},
 	"GET history":    {handle: listHistory, access: web.Session},
-	"GET cluster":    {handle: describeCluster, access: web.Session},
-	"GET quorum":     {handle: describeQuorum, access: web.Session},
-	"GET findings":   {handle: listFindings, access: web.Session, isLong: true},
-	"GET moves":      {handle: listMoves, access: web.Session},
-	"GET users":      {handle: listUsers, access: web.Session},
-	"GET rules":      {handle: listRules, access: web.Session},
-	"GET quotas":     {handle: listQuotas, access: web.Session},
+	"GET cluster":    {handle: describeCluster, access: web.Session, needs: onCluster(permission.Describe)},
+	"GET quorum":     {handle: describeQuorum, access: web.Session, needs: onCluster(permission.Describe)},
+	"GET findings":   {handle: listFindings, access: web.Session, isLong: true, needs: onCluster(permission.Describe)},
+	"GET moves":      {handle: listMoves, access: web.Session, needs: onCluster(permission.Describe)},
+	"GET users":      {handle: listUsers, access: web.Session, needs: onCluster(permission.Describe)},
+	"GET rules":      {handle: listRules, access: web.Session, needs: onCluster(permission.Describe)},
+	"GET quotas":     {handle: listQuotas, access: web.Session, needs: onCluster(permission.DescribeConfigs)},
 	"GET subjects":   {handle: listSubjects, access: web.Session},
 	"GET subject":    {handle: limited(describeSubject), access: web.Session},
 	"POST preview":   {handle: previewChange, access: web.Session},
 	"POST apply":     {handle: applyChange, access: web.Session},
 }
-
-// problem is an error response of the API.
-type problem struct {
-	status int
-	Text   string `json:"error"`
-	Field  string `json:"field,omitempty"` // the input whose value is wrong
-}
-
-func (p *problem) Error() string { return p.Text }
-
-func httpError(status int, text string) error { return &problem{status: status, Text: text} }
 
 func reply(w http.ResponseWriter, status int, response any) {
 	w.Header().Set("Content-Type", "application/json")
@@ -187,6 +177,9 @@ func (c *Console) dispatch(w http.ResponseWriter, r *http.Request, h handler) (a
 		response, err = h.handle(call)
 		return err
 	})
+	if err != nil && explain(err).status == http.StatusForbidden {
+		err = cmp.Or(call.lacking(h.needs), err)
+	}
 	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed)
 	// If the request was canceled because its session ended, and not because the browser
 	// disconnected, report that the user is logged out.
@@ -239,40 +232,4 @@ func paginate[T any](c *call, rows []T, orders map[string]func(a, b T) int) list
 		count = pageRowsMax
 	}
 	return list[T]{Total: len(rows), Rows: append([]T{}, rows[from:min(from+count, len(rows))]...)}
-}
-
-// explain converts an error to a message for the user and an HTTP status.
-func explain(err error) *problem {
-	if p, ok := errors.AsType[*problem](err); ok {
-		return p
-	}
-	if rejection, ok := errors.AsType[*web.Error](err); ok {
-		return &problem{status: rejection.Status, Text: rejection.Reason}
-	}
-	if condition, ok := errors.AsType[*broker.ConditionError](err); ok {
-		return &problem{status: http.StatusUnauthorized, Text: "You can't log in from here: " + condition.Error() + "."}
-	}
-	status, text := http.StatusBadGateway, err.Error()
-	is := func(all ...error) bool {
-		return slices.ContainsFunc(all, func(each error) bool { return errors.Is(err, each) })
-	}
-	switch {
-	case is(broker.ErrUnauthenticated, kerr.SaslAuthenticationFailed, kerr.IllegalSaslState, kerr.UnsupportedSaslMechanism):
-		status, text = http.StatusUnauthorized, "The cluster does not know this user, or the password is wrong."
-	case is(kerr.TopicAuthorizationFailed):
-		status, text = http.StatusForbidden, "You are not allowed to do this with the topic."
-	case is(kerr.GroupAuthorizationFailed):
-		status, text = http.StatusForbidden, "You are not allowed to do this with the group."
-	case is(kerr.ClusterAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed, kerr.DelegationTokenAuthorizationFailed):
-		status, text = http.StatusForbidden, "You are not allowed to do this with the cluster."
-	case is(kerr.UnknownTopicOrPartition, kerr.UnknownTopicID):
-		status, text = http.StatusNotFound, "The topic does not exist, or was deleted."
-	case is(kerr.GroupIDNotFound):
-		status, text = http.StatusNotFound, "The group does not exist, or was deleted."
-	case is(context.DeadlineExceeded):
-		status, text = http.StatusGatewayTimeout, "The cluster did not respond in time."
-	case errors.As(err, new(*kerr.Error)):
-		status = http.StatusConflict
-	}
-	return &problem{status: status, Text: text}
 }

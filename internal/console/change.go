@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"odradek/broker/base/passing"
+	"odradek/broker/protocol/permission"
 )
 
 // change is a modification that a user has requested. It is previewed first, and applied when the
@@ -48,29 +49,32 @@ type effect struct {
 
 // planners holds a function for each kind of change. Each function decodes its parameters from the
 // call and returns the change to preview, without modifying the cluster.
-var planners = map[string]func(*call) (*change, error){
-	"create topic":   createTopic,
-	"delete topic":   deleteTopic,
-	"set topic":      setTopic,
-	"add partitions": addPartitions,
-	"delete records": deleteRecords,
-	"produce":        produceRecord,
-	"send letters":   sendLetters,
-	"set offsets":    setOffsets,
-	"delete group":   deleteGroup,
+var planners = map[string]struct {
+	plan  func(*call) (*change, error)
+	needs needs // nil for the registry, whose errors name the permission
+}{
+	"create topic":   {createTopic, onTopic(permission.Create)},
+	"delete topic":   {deleteTopic, onTopic(permission.Delete)},
+	"set topic":      {setTopic, onTopic(permission.AlterConfigs)},
+	"add partitions": {addPartitions, onTopic(permission.Alter)},
+	"delete records": {deleteRecords, onTopic(permission.Delete)},
+	"produce":        {produceRecord, onTopic(permission.Write)},
+	"send letters":   {sendLetters, onTopic(permission.Read)},
+	"set offsets":    {setOffsets, onGroup(permission.Read)},
+	"delete group":   {deleteGroup, onGroup(permission.Delete)},
 
-	"move partition": movePartition,
-	"elect leaders":  electLeaders,
+	"move partition": {movePartition, onCluster(permission.Alter)},
+	"elect leaders":  {electLeaders, onCluster(permission.Alter)},
 
-	"set password": setPassword,
-	"delete user":  deleteUser,
-	"add rule":     addRule,
-	"delete rule":  deleteRule,
-	"set quota":    setQuota,
+	"set password": {setPassword, onCluster(permission.Alter)},
+	"delete user":  {deleteUser, onCluster(permission.Alter)},
+	"add rule":     {addRule, onCluster(permission.Alter)},
+	"delete rule":  {deleteRule, onCluster(permission.Alter)},
+	"set quota":    {setQuota, onCluster(permission.AlterConfigs)},
 
-	"register schema":   registerSchema,
-	"set compatibility": setCompatibility,
-	"delete subject":    deleteSubject,
+	"register schema":   {registerSchema, nil},
+	"set compatibility": {setCompatibility, nil},
+	"delete subject":    {deleteSubject, nil},
 }
 
 const (
@@ -124,11 +128,14 @@ func plan(c *call) (*change, error) {
 	if err := c.decode(&params); err != nil {
 		return nil, err
 	}
-	planner := planners[params.Kind]
-	if planner == nil {
+	planner, known := planners[params.Kind]
+	if !known {
 		return nil, httpError(http.StatusBadRequest, fmt.Sprintf("Unknown kind of change %q.", params.Kind))
 	}
-	planned, err := planner(c)
+	if err := c.lacking(planner.needs); err != nil {
+		return nil, err
+	}
+	planned, err := planner.plan(c)
 	if err == nil && planned.basis == "" {
 		planned.basis = fmt.Sprint(planned.Title, planned.Effects)
 	}

@@ -124,6 +124,11 @@ func TestManageUsersACLsAndQuotas(t *testing.T) {
 		t.Errorf("preview = %+v, want it to change the password", preview)
 	}
 	admin.confirm(map[string]any{"kind": "delete user", "user": "<carl>"})
+	var history list[historyRow]
+	admin.call("GET", "history?kind=user", nil, &history)
+	if rows := history.Rows; len(rows) != 3 || rows[0].Title != "delete login of user" || rows[1].Title != "change password of user" || rows[2].Title != "create login of user" {
+		t.Errorf("history = %+v, want the user's deletion, new password and creation", rows)
+	}
 
 	read := rule{Principal: "User:bob", Allow: true, Operation: "read", Resource: "topic", Name: "ord", Prefixed: true}
 	bob.expectRejected(403, "not allowed", map[string]any{"kind": "add rule", "rule": read})
@@ -185,6 +190,9 @@ func TestRegisterProduceAndSearchWithSchemas(t *testing.T) {
 	order := `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"city","type":["null","string"],"default":null}]}`
 	b.confirm(map[string]any{"kind": "register schema", "subject": "orders-value", "type": "AVRO", "schema": order})
 	b.expectRejected(409, "not compatible", map[string]any{"kind": "register schema", "subject": "orders-value", "type": "AVRO", "schema": `"string"`})
+	b.expectRejected(409, `level.\n• The field 'currency' at path '/fields/0' in the new schema has no default value and is missing in the old schema.","field":"schema"}`,
+		map[string]any{"kind": "register schema", "subject": "orders-value", "schema": strings.Replace(order, `"id"`, `"currency"`, 1)})
+	b.expectRejected(400, "Invalid schema", map[string]any{"kind": "register schema", "subject": "new-value", "schema": `{"type":`})
 	b.confirm(map[string]any{"kind": "set compatibility", "subject": "orders-value", "level": "NONE"})
 	b.confirm(map[string]any{"kind": "register schema", "subject": "orders-value", "type": "AVRO", "schema": strings.Replace(order, "long", "int", 1)})
 	var subject subjectView
@@ -251,6 +259,10 @@ func TestOverviewWithoutQuorum(t *testing.T) {
 	})
 	if view.Controller != -1 || view.Nodes[1].Up || view.Nodes[2].Up || view.Offline+view.Lacking != 3 || len(view.Quorum) != 3 || !view.Quorum[2].Unreachable {
 		t.Errorf("got %+v, want no controller, nodes 2 and 3 missing, and all 3 partitions affected", view)
+	}
+	var topics list[topicRow]
+	if b.call("GET", "topics", nil, &topics); topics.Rows[0].Lacking != 3 {
+		t.Errorf("got %+v, want all 3 partitions under-replicated, although the metadata can't change", topics)
 	}
 }
 

@@ -1,10 +1,15 @@
 package console
 
-import changelog "odradek/broker/protocol/changes"
+import (
+	"slices"
+
+	changelog "odradek/broker/protocol/changes"
+)
 
 // historyRow is a change with its values as text.
 type historyRow struct {
 	changelog.Change
+	Title  string `json:"title"` // what was done, without the resource's name
 	Values string `json:"values"`
 }
 
@@ -27,10 +32,24 @@ func listHistory(c *call) (any, error) {
 	}
 	rows := make([]historyRow, len(history.Changes))
 	for i, each := range history.Changes {
-		rows[i] = historyRow{each, each.Summary(itemsMax)}
+		rows[i] = historyRow{each, titleOf(each), each.Summary(itemsMax)}
 		rows[i].Items = nil
 	}
 	return paginate(c, rows, nil), nil
+}
+
+// titleOf describes a change. One request adds, replaces and deletes a user's passwords, so only the
+// values distinguish these.
+func titleOf(c changelog.Change) string {
+	switch {
+	case c.Kind != changelog.User || len(c.Items) == 0:
+		return string(c.Action) + " " + string(c.Kind)
+	case !slices.ContainsFunc(c.Items, func(i changelog.Item) bool { return i.Old != nil }):
+		return "create login of user"
+	case !slices.ContainsFunc(c.Items, func(i changelog.Item) bool { return i.New != nil }):
+		return "delete login of user"
+	}
+	return "change password of user"
 }
 
 // undoHint returns hint, or "" if the cluster does not support undo.

@@ -1,10 +1,14 @@
 package console
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,8 +50,11 @@ func (c *call) registry(method, path string, body, into any) error {
 		if json.Unmarshal([]byte(response), &rejection) != nil || rejection.Message == "" {
 			rejection.Message = http.StatusText(status)
 		}
-		if status == http.StatusUnauthorized {
-			status = http.StatusForbidden // A 401 would end the session.
+		switch status {
+		case http.StatusUnauthorized, http.StatusForbidden: // A 401 would end the session.
+			return httpError(http.StatusForbidden, notAllowed+": "+rejection.Message+". The ACLs of a topic also govern its subjects, and Describe allows reading them.")
+		case http.StatusNotFound:
+			return httpError(status, "The subject does not exist, or was deleted.")
 		}
 		return httpError(status, rejection.Message)
 	}
@@ -140,15 +147,8 @@ func registerSchema(c *call) (*change, error) {
 		}
 		body.References = append(body.References, reference)
 	}
-	var verdict struct {
-		Fits     bool     `json:"is_compatible"`
-		Messages []string `json:"messages"`
-	}
-	if err := c.registry(http.MethodPost, "/compatibility"+subjectPath(params.Subject)+"/versions?verbose=true", body, &verdict); err != nil {
+	if err := c.checkSchema(params.Subject, body); err != nil {
 		return nil, err
-	}
-	if !verdict.Fits {
-		return nil, httpError(http.StatusConflict, "The schema is not compatible with the earlier versions:\n"+strings.Join(verdict.Messages, "\n"))
 	}
 	var numbers []int
 	before := ""
@@ -166,6 +166,64 @@ func registerSchema(c *call) (*change, error) {
 			return c.registry(http.MethodPost, subjectPath(params.Subject)+"/versions", body, new(struct{}))
 		},
 	}, nil
+}
+
+// reasonsMax is the number of incompatibilities that an error lists.
+const reasonsMax = 5
+
+// description matches the sentence in one of the registry's reasons, which are not JSON.
+var description = regexp.MustCompile(`(?s)^\{errorType:.*?description:['"](.*?)(?:', additionalInfo:.*|"\})$`)
+
+// checkSchema returns an error if a schema is invalid, or incompatible with the subject's versions.
+func (c *call) checkSchema(subject string, schema serde.Definition) error {
+	var verdict struct {
+		Fits     bool     `json:"is_compatible"`
+		Messages []string `json:"messages"`
+	}
+	// With verbose, the registry would report an invalid schema as incompatible.
+	path := "/compatibility" + subjectPath(subject) + "/versions"
+	err := c.registry(http.MethodPost, path, schema, &verdict)
+	if err != nil && explain(err).status == http.StatusUnprocessableEntity {
+		return fieldError("schema", "%.500s", err)
+	}
+	if err != nil || verdict.Fits {
+		return err
+	}
+	if err := c.registry(http.MethodPost, path+"?verbose=true", schema, &verdict); err != nil {
+		return err
+	}
+	reasons := slices.DeleteFunc(verdict.Messages, func(m string) bool {
+		return strings.HasPrefix(m, "{") && !strings.HasPrefix(m, "{errorType:") // such as the whole old schema
+	})
+	text := "The schema is not compatible with the earlier versions. Change it, or the subject's compatibility level."
+	for _, reason := range reasons[:min(len(reasons), reasonsMax)] {
+		text += fmt.Sprintf("\n• %.300s.", description.ReplaceAllString(reason, "$1"))
+	}
+	if len(reasons) > reasonsMax {
+		text += fmt.Sprintf("\n• and %d more.", len(reasons)-reasonsMax)
+	}
+	return &problem{status: http.StatusConflict, Field: "schema", Text: text}
+}
+
+// languages returns the language of the latest schema of a topic's keys and values, or "" for a part
+// without a subject. It omits a part if the registry does not report that in time.
+func (c *call) languages(topic string) map[serde.Part]string {
+	ctx, cancel := context.WithTimeout(c.Context(), detailTimeout)
+	defer cancel()
+	all := map[serde.Part]string{}
+	for _, part := range []serde.Part{serde.Key, serde.Value} {
+		status, response := http.StatusNotFound, ""
+		if c.schemas != nil {
+			status, response = c.schemas.request(ctx, http.MethodGet, subjectPath(part.Subject(topic))+"/versions/latest", "")
+		}
+		var latest schemaVersion
+		if status == http.StatusNotFound {
+			all[part] = ""
+		} else if status == http.StatusOK && json.Unmarshal([]byte(response), &latest) == nil {
+			all[part] = cmp.Or(latest.Type, "AVRO")
+		}
+	}
+	return all
 }
 
 func setCompatibility(c *call) (*change, error) {

@@ -13,6 +13,7 @@ import (
 
 	"odradek/internal/admin/browse"
 	"odradek/internal/admin/operate"
+	"odradek/internal/admin/serde"
 	"odradek/internal/admin/topicinfo"
 )
 
@@ -191,8 +192,9 @@ type setting struct {
 // configuration.
 type topicView struct {
 	topicRow
-	ID       string    `json:"id"`
-	Settings []setting `json:"settings"`
+	ID        string                `json:"id"`
+	Settings  []setting             `json:"settings"`
+	Languages map[serde.Part]string `json:"languages"` // see [call.languages]
 }
 
 func describeTopic(c *call) (any, error) {
@@ -204,7 +206,7 @@ func describeTopic(c *call) (any, error) {
 	if err := c.countRecords(rows); err != nil {
 		return nil, err
 	}
-	view := topicView{topicRow: rows[0], ID: t.ID.String()}
+	view := topicView{topicRow: rows[0], ID: t.ID.String(), Languages: c.languages(t.Topic)}
 	view.Settings, err = c.settings(kmsg.ConfigResourceTypeTopic, t.Topic)
 	if err != nil && explain(err).status != http.StatusForbidden {
 		return nil, err

@@ -46,13 +46,13 @@ function showRules(place, signal) {
     };
   };
   fill(place, list({
-    signal, path: "rules", filters: [searchFilter("Principal or resource")], tools: changeButton("Add an ACL", add), noMatch: "No matching ACLs.",
+    signal, path: "rules", filters: [searchFilter("Text")], tools: changeButton("Add an ACL", add), noMatch: "No matching ACLs.",
     key: rule => JSON.stringify(rule), none: "There are no ACLs. Super users have full access, and allow.everyone.if.no.acl.found decides for all others.",
     columns: [
       {name: "Principal", kind: "main", sort: "principal", cell: rule => h("bdi", rule.principal)},
-      {name: "", kind: "short", cell: rule => rule.allow ? "allow" : h("strong.deny", "deny")},
-      {name: "Operation", kind: "word", cell: rule => rule.operation},
-      {name: "Resource", kind: "main", sort: "name", cell: rule => [`${rule.resource} `, h("bdi", rule.resource === "cluster" ? "" : rule.prefixed ? `${rule.name}…` : rule.name)]},
+      {name: "Effect", kind: "short", cell: rule => rule.allow ? "allow" : h("strong.deny", "deny")},
+      {name: "Operation", kind: "word.slim", cell: rule => rule.operation},
+      {name: "Resource", kind: "main", sort: "name", cell: rule => [`${rule.resource} ${rule.prefixed ? "with the prefix " : ""}`, h("bdi", rule.resource === "cluster" ? "" : rule.name)]},
       {name: "Host", kind: "word.wide", cell: rule => rule.host === "*" ? "any" : rule.host},
       {name: "", kind: "tool", cell: rule => changeButton("Delete", {title: "Delete an ACL", request: () => ({kind: "delete rule", rule: {...rule, operation: rule.operation.replaceAll(" ", "_"), resource: rule.resource.replaceAll(" ", "_")}})})},
     ],

@@ -54,7 +54,7 @@ function control({name, type, placeholder}, initial) {
  */
 export function filterBar(filters, changed, tools) {
   const initial = valuesInURL();
-  const controls = filters.map(filter => ({...filter, ...control(filter, initial[filter.name] ?? "")}));
+  const controls = filters.map(filter => ({...control(filter, initial[filter.name] ?? ""), ...filter}));
   const read = () => Object.fromEntries(controls.map(each => [each.name, each.read()]).filter(([, value]) => value));
   let values = read();
   const apply = () => {

@@ -3,21 +3,18 @@
 import {fill, h} from "./dom.js";
 import {time} from "./format.js";
 import {list} from "./list.js";
+import {showDetails} from "./table.js";
 
 const kinds = ["topic", "group", "share-group", "broker", "cluster", "client-metrics", "acl", "user", "quota", "token", "subject"];
 
-const textOf = text => h("bdi.lines", {title: text}, text || "–");
+const textOf = text => h("bdi", text || "–");
 
 // showChange shows a change whose row may be too small for it.
 function showChange(c) {
-  const dialog = h("dialog", {onclose: () => dialog.remove()},
-    h("h2", `Change ${c.id}: ${c.action} ${c.kind} `, h("bdi", c.name)),
-    h("p.whole", time(c.timeMs), " by ", h("bdi", [c.principal, c.address, c.clientId].filter(Boolean).join(" "))),
-    h("p.whole", h("bdi", c.values)),
-    h("p.note", h("code", `odradek changes ${c.id}`), " lists all values."),
-    h("div.buttons", h("button", {type: "button", onclick: () => dialog.close()}, "Close")));
-  document.body.append(dialog);
-  dialog.showModal();
+  showDetails([`Change ${c.id}: ${c.title} `, h("bdi", c.name)],
+    h("p", time(c.timeMs), " by ", h("bdi", [c.principal, c.address, c.clientId].filter(Boolean).join(" "))),
+    h("p", h("bdi", c.values)),
+    h("p.note", h("code", `odradek changes ${c.id}`), " lists all values."));
 }
 
 export function showHistory(place, _, signal) {
@@ -29,10 +26,10 @@ export function showHistory(place, _, signal) {
     ],
     columns: [
       {name: "ID", kind: "number.short", cell: c => String(c.id)},
-      {name: "Time", kind: "broad.wide", cell: c => time(c.timeMs)},
+      {name: "Time", kind: "when", cell: c => time(c.timeMs)},
       {name: "User", kind: "broad.wide", cell: c => textOf(c.principal)},
-      {name: "Client", kind: "broad.wide", cell: c => textOf([c.address, c.clientId].filter(Boolean).join(" "))},
-      {name: "Change", kind: "main", cell: c => textOf(`${c.action} ${c.kind} ${c.name}`)},
+      {name: "Client", kind: "broad.roomy.wide", cell: c => textOf([c.address, c.clientId].filter(Boolean).join(" "))},
+      {name: "Change", kind: "main", cell: c => textOf(`${c.title} ${c.name}`)},
       {name: "Values", kind: "main.wide", cell: c => textOf(c.values)},
     ],
   });

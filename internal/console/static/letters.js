@@ -33,9 +33,10 @@ export function showLetters(place, topic, signal) {
   const list = table({
     signal, key: placeOf,
     columns: [
-      {name: "Letter", kind: "when", cell: l => [box(l), " ", recordLink(topic.name, l, placeOf(l))]},
+      {name: "", kind: "box", cell: box},
+      {name: "Letter", kind: "short", cell: l => recordLink(topic.name, l, placeOf(l))},
       {name: "Time", kind: "when.wide", cell: l => h("time", {title: exactTime(l.timestamp)}, time(l.timestamp))},
-      {name: "State", kind: "when", cell: l => h(`span.state.${colours[l.state] ?? "soft"}`, l.state)},
+      {name: "State", kind: "broad", cell: l => h(`span.state.${colours[l.state] ?? "soft"}`, l.state)},
       {name: "Source", kind: "name.wide", cell: l => l.source && recordLink(l.source.topic, l.source, `${l.source.topic}:${placeOf(l.source)}`)},
       {name: "Group", kind: "when.wide", cell: l => h("bdi", {title: l.group}, l.group)},
       {name: "Key", kind: "when.wide", cell: l => textOf(l.key)},

@@ -50,7 +50,7 @@ export function showOverview(place, [node], signal) {
   const drawFigures = () => fill(figures, facts([
     ["State", clusterState(cluster, found)],
     ["Nodes up", `${cluster.nodes.filter(n => n.up).length} of ${cluster.nodes.length}`], ["Topics", number(cluster.topics)], ["Partitions", number(cluster.partitions)],
-    ["Under-replicated", number(cluster.lacking)], ["Being moved", cluster.moving > 0 ? h("a", {href: "#/moves"}, number(cluster.moving)) : "0"],
+    ["Without a leader", number(cluster.offline)], ["Under-replicated", number(cluster.lacking)], ["Being moved", cluster.moving > 0 ? h("a", {href: "#/moves"}, number(cluster.moving)) : "0"],
   ]), h("p.note", `Cluster ${cluster.id}`));
 
   // An examination may take a second or more, as it checks whether groups fall behind.

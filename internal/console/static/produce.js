@@ -31,17 +31,19 @@ function uneditedHeaders(lines, originalLines) {
 
 // produce opens the form for producing a record. like is a record from the server to prefill it
 // with. The server copies the bytes of the parts that are not edited.
-export function produce(topic, session, done, like = undefined) {
-  const kinds = session.schemas ? [...formats, ["schema", "JSON, written with the topic's latest schema"]] : formats;
+export function produce(topic, done, like = undefined) {
   const part = (name, shown, rows, otherwise) => {
+    const language = topic.languages[name.toLowerCase()]; // "" without a subject, and undefined if that is not known
+    const hasSchema = shown?.schema || shown?.guid;
+    const kinds = language !== "" || hasSchema ? [...formats, ["schema", "JSON, written with the topic's latest schema"]] : formats;
     const opaque = shown && !isEditable(shown);
     const text = h("textarea", {name: name.toLowerCase(), "aria-label": name, rows, spellcheck: "false", value: opaque ? "" : shown?.source ?? shown?.text ?? ""});
-    const is = opaque ? "original" : shown?.schema || shown?.guid ? "schema" : shown?.kind ?? otherwise;
+    const is = opaque ? "original" : hasSchema ? "schema" : shown?.kind ?? (language ? "schema" : otherwise);
     const message = h("input", {"aria-label": `Protobuf message of the ${name}`, placeholder: "Protobuf message, if not the schema's first", spellcheck: "false", value: shown?.message ?? ""});
     const adapt = () => {
       text.hidden = kind.value === "null" || kind.value === "original";
       text.dir = kind.value === "text" ? "auto" : "ltr";
-      message.hidden = kind.value !== "schema";
+      message.hidden = kind.value !== "schema" || (language ?? "PROTOBUF") !== "PROTOBUF";
     };
     const kind = choice({"aria-label": `Format of the ${name}`, onchange: adapt}, opaque ? [["original", "Unchanged"], ...kinds] : kinds, is);
     adapt();

@@ -26,7 +26,7 @@ export function textOf(shown) {
   return h("bdi", {class: kind === "hex" ? "hex" : null}, cut ? text + "…" : text);
 }
 
-export function showRecords(place, topic, signal, session) {
+export function showRecords(place, topic, signal) {
   const form = searchForm(valuesInURL());
   const stop = h("button", {type: "button", onclick: () => reading.abort()}, "Stop");
   const more = h("button", {type: "button", onclick: read});
@@ -38,11 +38,11 @@ export function showRecords(place, topic, signal, session) {
   const list = table({
     signal, key: r => `${r.partition}-${r.offset}`, open,
     columns: [
-      {name: "Time", kind: "when", cell: r => h("time", {title: exactTime(r.time)}, time(r.time))},
+      {name: "Time", kind: "when.roomy", cell: r => h("time", {title: exactTime(r.time)}, time(r.time))},
       {name: "Partition", kind: "number.wide", cell: r => String(r.partition)},
       {name: "Offset", kind: "number", cell: r => number(r.offset)},
-      {name: "Key", kind: "name", cell: r => textOf(r.key)},
-      {name: "Value", kind: "main", cell: r => r.transaction ? h("span", h("span.state.bad", {title: outcomes[r.transaction]}, r.transaction), " ", textOf(r.value)) : textOf(r.value)},
+      {name: "Key", kind: "name.line", cell: r => textOf(r.key)},
+      {name: "Value", kind: "main.line", cell: r => r.transaction ? h("span", h("span.state.bad", {title: outcomes[r.transaction]}, r.transaction), " ", textOf(r.value)) : textOf(r.value)},
       {name: "Size", kind: "number.wide", cell: r => bytes(r.value.bytes)},
     ],
   });
@@ -78,7 +78,7 @@ export function showRecords(place, topic, signal, session) {
     read();
   }
 
-  const produceButton = (text, like) => h("button", {type: "button", onclick: () => produce(topic, session, () => search.isLive || restart(), like)}, text);
+  const produceButton = (text, like) => h("button", {type: "button", onclick: () => produce(topic, () => search.isLive || restart(), like)}, text);
 
   function close() {
     opened.abort();

@@ -3,7 +3,7 @@
 // export all use that value, whatever has been typed into the form since.
 
 import {lines, Problem} from "./api.js";
-import {choice, field, h} from "./dom.js";
+import {choice, field} from "./dom.js";
 import {hoursAgo, textInput, timeInput} from "./fields.js";
 import {bytes, count, number} from "./format.js";
 
@@ -108,7 +108,9 @@ export class Search {
       if (line.error) throw new Problem(line.error, 0);
       if (line.rows) {
         this.found += line.rows.length;
-        this.rows = this.isLive ? [...line.rows.reverse(), ...this.rows].slice(0, liveMax) : this.rows.concat(line.rows);
+        this.rows = this.isLive
+          ? [...line.rows.reverse(), ...this.rows].slice(0, liveMax)
+          : this.rows.concat(line.rows);
       }
       if (line.progress) this.progress = continued(before, line.progress);
       this.skipped += line.skipped ?? 0;

@@ -1,5 +1,6 @@
 // @ts-check
-// Virtualized tables for long lists. Only the rows in and near the viewport are rendered.
+// Virtualized tables for long lists. Only the rows in and near the viewport are rendered. All rows
+// have the same height, so a cell may be cut off. Each row therefore opens, and shows its values in full.
 
 import {fill, h} from "./dom.js";
 import {redraw} from "./load.js";
@@ -15,7 +16,7 @@ const stepOfKey = {ArrowDown: 1, ArrowUp: -1, PageDown: 15, PageUp: -15};
  * @typedef {object} Column
  * @property {string} name
  * @property {(row: Row) => unknown} cell returns what fill accepts
- * @property {string} [kind] the cells' CSS classes, such as number, main, or wide (hidden on narrow screens)
+ * @property {string} [kind] the cells' CSS classes, such as number, main, line (no wrapping) or wide (not on phones)
  * @property {string} [sort] the key by which the server sorts this column
  */
 
@@ -25,7 +26,7 @@ const stepOfKey = {ArrowDown: 1, ArrowUp: -1, PageDown: 15, PageUp: -15};
  * @property {AbortSignal} signal is aborted when the user leaves the page
  * @property {Column<Row>[]} columns
  * @property {(row: Row) => string} key returns a row's identity, which is stable across refreshes
- * @property {(row: Row) => void} [open] is called with a row that is clicked, or chosen with Enter
+ * @property {(row: Row) => void} [open] shows a row that is clicked, or chosen with Enter; by default, in a dialog
  * @property {(sort: string, down: boolean) => void} [sorted] is called when the user chooses an order
  * @property {(first: number, last: number) => void} [scrolled] is called with the range of rendered rows
  */
@@ -62,23 +63,31 @@ export function table({signal, columns, key, open, sorted, scrolled}) {
   /** @param {number} index */
   function line(index) {
     const row = rows[index - from];
-    const cells = columns.map(({kind = "text", cell}) => h(`td.${kind}`, row === undefined ? "" : cell(row)));
-    if (row === undefined) return h("tr", {"data-index": index}, cells);
-    const choice = open && {
-      tabindex: "0",
+    if (row === undefined) return h("tr", {"data-index": index}, h("td", "…"));
+    const attributes = {
+      "data-index": index,
+      "data-key": key(row),
       "aria-selected": String(key(row) === selected),
-      onclick: (/** @type {{target: Element}} */ {target}) => target.closest("a, button, input") || select(index),
+      tabindex: "0",
+      onclick: (/** @type {{target: Element}} */ {target}) =>
+        target.closest("a, button, input") || !getSelection()?.isCollapsed || select(index),
     };
-    return h("tr", {"data-index": index, "data-key": key(row), ...choice}, cells);
+    const cells = columns.map(({kind = "text", cell}) => h(`td.${kind}`, h("div", cell(row))));
+    return h("tr", attributes, cells);
   }
 
   /** @param {number} index */
   function select(index) {
     const row = rows[index - from];
     if (row === undefined) return;
+    if (!open) {
+      const named = columns.filter(column => column.name !== "");
+      const values = named.map(({name, cell}) => h("tr", h("th", {scope: "row"}, name), h("td", cell(row))));
+      return showDetails("Details", h("table.plain", values));
+    }
     selected = key(row);
     draw();
-    open?.(row);
+    open(row);
   }
 
   /** @param {number} index */
@@ -130,6 +139,24 @@ export function table({signal, columns, key, open, sorted, scrolled}) {
      */
     step: by => select(clamp(selectedIndex() + by)),
   };
+}
+
+/**
+ * showDetails opens a dialog that only shows something.
+ * @param {unknown} title
+ * @param {unknown[]} content
+ */
+export function showDetails(title, ...content) {
+  const close = h("button", {type: "button", onclick: () => dialog.close()}, "Close");
+  const dialog = h(
+    "dialog.details",
+    {onclose: () => dialog.remove()},
+    h("h2", title),
+    content,
+    h("div.buttons", close),
+  );
+  document.body.append(dialog);
+  dialog.showModal();
 }
 
 /**

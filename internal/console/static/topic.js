@@ -14,7 +14,7 @@ import {isTiered, linkTo, rateMeter, stateOf} from "./topics.js";
 const tabs = {records: ["Records", showRecords], letters: ["Dead letters", showLetters], partitions: ["Partitions", showPartitions], groups: ["Groups", showGroupsOf], settings: ["Settings", showSettings]};
 
 // showTopic shows one topic, with tabs for its records, dead letters, partitions, groups and settings.
-export function showTopic(place, [name, tab = "records"], signal, session) {
+export function showTopic(place, [name, tab = "records"], signal) {
   const figures = h("div"), content = h("div.dependent"), measure = rateMeter();
   const topic = {}; // The tab sees each refresh.
   let identity, shown = new AbortController();
@@ -43,7 +43,7 @@ export function showTopic(place, [name, tab = "records"], signal, session) {
     const section = h("section", {"aria-label": tabs[tab]?.[0]});
     fill(content, h("nav.tabs", {"aria-label": "Topic sections"}, Object.entries(tabs).map(([path, [title]]) =>
       h("a", {href: path === "records" ? linkTo(name) : linkTo(name, path), "aria-current": path === tab ? "page" : null}, title))), section);
-    tabs[tab]?.[1](section, topic, AbortSignal.any([signal, shown.signal]), session);
+    tabs[tab]?.[1](section, topic, AbortSignal.any([signal, shown.signal]));
   }
 
   fill(place, h("p.trail", h("a", {href: "#/topics"}, "Topics")), h("h1.name", name), source.element, content);
@@ -63,7 +63,7 @@ function showPartitions(place, topic, signal) {
       {name: "In sync", kind: "wide", cell: p => p.isr.length < p.replicas.length ? h("span.state.unsure", nodes(p.isr)) : nodes(p.isr)},
       {name: "First offset", kind: "number.wide", cell: p => number(p.start)},
       {name: "End offset", kind: "number.wide", cell: p => number(p.end)},
-      {name: "Records", kind: "number", sort: "records", cell: p => number(p.end < 0 ? -1 : p.end - p.start)},
+      {name: "Records", kind: "number.wide", sort: "records", cell: p => number(p.end < 0 ? -1 : p.end - p.start)},
       {name: isTiered(topic) ? "Local size" : "Size", kind: "number", sort: "bytes", cell: p => bytes(p.bytes)},
       ...(isTiered(topic) ? [
         {name: "Tiered size", kind: "number.wide", cell: p => bytes(p.tieredBytes ?? -1)},

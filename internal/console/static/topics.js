@@ -33,12 +33,12 @@ export function showTopics(place, _, signal) {
     none: "There are no topics that you may see.", noMatch: "No matching topics.",
     columns: [
       {name: "Topic", kind: "main", cell: topic => h("a", {href: linkTo(topic.name), title: topic.name}, topic.name)},
-      {name: "Partitions", kind: "number", sort: "partitions", cell: topic => number(topic.partitions)},
+      {name: "Partitions", kind: "number.wide", sort: "partitions", cell: topic => number(topic.partitions)},
       {name: "Replicas", kind: "number.wide", cell: topic => number(topic.replicas)},
-      {name: "Size", kind: "number", sort: "bytes", cell: topic => bytes(topic.bytes) + (isTiered(topic) ? ` (${bytes(topic.tieredBytes)} tiered)` : "")},
+      {name: "Size", kind: "number.broad", sort: "bytes", cell: topic => [bytes(topic.bytes), isTiered(topic) && h("div.note", `${bytes(topic.tieredBytes)} tiered`)]},
       {name: "Records", kind: "number.wide", cell: topic => number(topic.records)},
       {name: "Per second", kind: "number.wide", cell: topic => rate(topic.rate)},
-      {name: "State", kind: "wide", sort: "lacking", cell: stateOf},
+      {name: "State", kind: "word.roomy", sort: "lacking", cell: stateOf},
     ],
   });
   fill(place, h("h1", "Topics"), topics.element);
