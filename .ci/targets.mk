@@ -6,7 +6,7 @@ FUZZTIME ?= 10s
 
 # The targets after --waiting mostly wait for timers and other programs, so they run alongside the rest.
 CI_TARGETS := lint race-core
-CI_WAITING := --waiting test-manual compat-nojava e2e
+CI_WAITING := --waiting test-manual compat-nojava e2e console-quick
 RELEASE_TARGETS := race test-long kafka-tests-ci counts regression-pairs upgrade-test migration-test tiering-test examples-test metrics-test console-test keycloak-test package-test container-test arm64-test vulncheck
 
 test-ci: build ## run what CI runs after make test, and list the results; installs the Debian packages that it needs

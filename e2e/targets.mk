@@ -50,12 +50,25 @@ report-test: build ## test HTML reports in a browser; installs chromium (Debian)
 	  NODE_PATH=$$dir/node_modules node reports/browser/check.cjs $(SHOTS) $$dir/*.html reports/published/*.html; \
 	  echo "screenshots: $(SHOTS)"
 
-console-test: build ## use the console in a browser, with screenshots in SHOTS=directory; installs chromium (Debian) if missing, and playwright-core
-	@command -v chromium >/dev/null || apt-get install -y --no-install-recommends chromium
-	@dir=$$(mktemp -d); trap 'rm -rf '$$dir EXIT; mkdir -p $(SHOTS); \
-	  npm install --silent --no-audit --no-fund --prefix $$dir playwright-core@1.66.1 oauth2-mock-server@9.4.0; \
-	  NODE_PATH=$$dir/node_modules internal/console/browser/run bin/odradek $(SHOTS); \
-	  echo "screenshots: $(SHOTS)"
+# The tools are outside the source tree, so that Go's commands and rules don't see their files.
+CONSOLE_TOOLS := $(CURDIR)/bin/console-tools/node_modules
+CONSOLE_TEST := ODRADEK=$(CURDIR)/bin/odradek NODE_PATH=$(CONSOLE_TOOLS) node --test --test-reporter=spec --test-concurrency=1
+
+$(CONSOLE_TOOLS): $(wildcard internal/console/browser/package*.json)
+	@mkdir -p $(@D); cp $^ $(@D); npm ci --silent --no-audit --no-fund --prefix $(@D)
+
+console-lint: $(CONSOLE_TOOLS) ## check the types and style of the console's JavaScript files that start with @ts-check: FIX=1 formats them
+	@cd internal/console; $(CONSOLE_TOOLS)/.bin/tsc; \
+	  $(CONSOLE_TOOLS)/.bin/biome check --error-on-warnings $(if $(FIX),--write) $$(grep -l '^// @ts-check' static/*.js browser/*.cjs)
+
+console-quick: bin/odradek console-lint ## test each page of the console in Chromium, against three nodes
+	@$(CONSOLE_TEST) internal/console/browser/quick.test.cjs
+
+console-test: bin/odradek $(CONSOLE_TOOLS) ## run all tests of the console in Chromium, with screenshots in SHOTS=directory
+	@mkdir -p $(SHOTS)
+	@SHOTS=$(SHOTS) $(CONSOLE_TEST) internal/console/browser/*.test.cjs
+	@NODE_PATH=$(CONSOLE_TOOLS) internal/console/browser/run bin/odradek $(SHOTS)
+	@echo "screenshots: $(SHOTS)"
 
 console-images: console-test ## update the console's screenshots in docs/images
 	@cp $(SHOTS)/console-records.png docs/images/console.png; cp $(SHOTS)/console-preview.png docs/images/

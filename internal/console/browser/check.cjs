@@ -44,7 +44,7 @@ async function useLogin(browser) {
   await page.getByText("password is wrong").waitFor();
   await shot(page, "login");
   await logIn(page, "reader", "sesame");
-  await page.getByText("You may not see the nodes").waitFor();
+  await page.getByRole("alert").getByText("Describe on the cluster").waitFor();
   await go(page, "#/topics", "orders");
   assert.equal(await page.locator("tbody a").count(), 1, "a user sees only the permitted topic");
   await page.click("text=Log out");
@@ -239,7 +239,7 @@ async function useSkip(page) {
   await go(page, "#/groups", "Search");
   await page.getByRole("button", {name: "Lag"}).click();
   await page.locator("tbody tr:first-child").getByText("billing").click();
-  await page.locator("tbody tr", {has: page.locator("td:nth-child(2):text-is('0')")}).getByRole("button", {name: "Skip"}).click();
+  await page.locator("tbody tr", {has: page.locator("td:nth-child(2) :text-is('0')")}).getByRole("button", {name: "Skip"}).click();
   await shot(page, "skip");
   await page.click("dialog >> text=Show what will change");
   await page.getByText("The group will skip 1 record.").waitFor();

@@ -140,7 +140,10 @@ export function load({signal, request, content, draw, everyMs = 5000, isSlow = f
   }
 
   function poll() {
-    if (everyMs > 0 && !document.hidden && !signal.aborted) refresh();
+    clearTimeout(timer);
+    if (everyMs === 0 || document.hidden || signal.aborted) return;
+    if (element.checkVisibility()) refresh();
+    else timer = window.setTimeout(poll, everyMs); // It is part of a value that is refused or gone.
   }
 
   function reload() {
