@@ -49,7 +49,8 @@
 // under "config" are Kafka's, and are passed to the broker unchanged; this package only reads those
 // on which the plan's guarantees depend.
 //
-// A fault with "stays" is permanent. "rights" lists ACL changes; see [RightsChange].
+// "core", such as "25s", is the last part of the fault phase, in which the nodes without a fault must
+// serve; see core.go. A fault with "stays" is permanent. "rights" lists ACL changes; see [RightsChange].
 // "voter_changes", which cannot be combined with "operations", lists values of [VoterChange].
 //
 // "group_config" in the cluster holds group keys by group name. "extremes" marks the settings that
@@ -117,7 +118,8 @@
 // hits that node. The one in the example crashes any node that truncates a log between 15s and 35s,
 // 50ms later, and at most twice. "probe" is one of [Probes], or "any"; "target" selects the nodes
 // that can trigger the fault. With a delay of 0, the fault hits at the very step at which the
-// process reports the state. Only simulated brokers report states, so `odradek chaos` skips
+// process reports the state. With "fixed_end": true, it ends as late as if it had fired at the end of
+// "within". Only simulated brokers report states, so `odradek chaos` skips
 // triggered faults.
 //
 // A schedule that destroys every copy of a record proves nothing about the broker. durability.go

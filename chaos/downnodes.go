@@ -10,9 +10,9 @@ import (
 
 // # Nodes that stay down
 //
-// A cluster that recovers only once every node is healthy has not shown that replication works. In
-// some plans, one node therefore stays down when the others are healed, as in TigerBeetle's
-// simulator. The remaining nodes must make the same progress as a healed cluster, except that an
+// In a plan file, a fault with "stays" keeps one node down to the end of the run. Generated plans have a
+// core instead (see core.go), which needs none of the rules below, but ends before the final read.
+// The remaining nodes must make the same progress as a healed cluster, except that an
 // ISR counts as complete without the replicas on the failed node. Progress is required if all of
 // these rules hold:
 //
@@ -35,9 +35,9 @@ import (
 // the failed node is among the partition's last in-sync replicas. Any other partition must get a
 // leader, even if the plan promises no progress (see [Plan.ElectsWithoutDownNode]).
 //
-// Of the kinds with the trait mayStay, the generator only uses crashes. In franz-go, requests to an
-// unresponsive node block other requests, including metadata refreshes, each for a full timeout.
-// The clients' recovery time would have no bound.
+// Prefer a crash to the other kinds with the trait mayStay. In franz-go, requests to an unresponsive
+// node block other requests, including metadata refreshes, each for a full timeout. The clients'
+// recovery time then has no bound.
 
 // Left returns the nodes that stay down until the end of the run, in ascending order.
 func (p *Plan) Left() (nodes []int) {
@@ -82,6 +82,16 @@ func (p *Plan) isMaintenance() bool {
 	down := p.Schedule[slices.IndexFunc(p.Schedule, func(f Fault) bool { return f.Stays })]
 	fenced := down.At + p.Cluster.fencingTime()
 	return fenced <= p.Phases.FaultsEnd() && !slices.ContainsFunc(p.Schedule, func(f Fault) bool { return !f.Stays && f.At < fenced })
+}
+
+// isMaintenanceDuring reports whether down is the crash of another node, which is fenced before f starts
+// and does not return during the fault phase.
+func (p *Plan) isMaintenanceDuring(down, f Fault) bool {
+	if down.Stays {
+		return p.isMaintenance()
+	}
+	return down.Kind == Crash && down.End() > p.CoreStart() && !down.After.waits() && down.At+p.Cluster.fencingTime() <= f.At &&
+		!slices.Contains(down.Target.numbers(&p.Cluster), f.Target.numbers(&p.Cluster)[0])
 }
 
 // fencingTime returns how long a node that has crashed may stay in ISRs, if it was the controller.

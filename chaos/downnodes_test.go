@@ -1,10 +1,6 @@
 package chaos
 
-import (
-	"slices"
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestProgressIsRequiredOnlyIfSurvivorsSuffice(t *testing.T) {
 	stays := func(k Kind, node int) Fault { return Fault{At: seconds(6), Kind: k, Target: Node(node), Stays: true} }
@@ -43,35 +39,10 @@ func TestProgressIsRequiredOnlyIfSurvivorsSuffice(t *testing.T) {
 	}
 }
 
-func TestSomeSeedsLeaveANodeDown(t *testing.T) {
-	drawn := 0
-	for seed := range uint64(400) {
-		p := planOf(seed)
-		if left := p.Left(); len(left) > 1 || left != nil && !p.Promises().Progress {
-			t.Fatalf("seed %d leaves nodes %v down, want at most one, with progress required", seed, left)
-		}
-		for _, f := range p.Schedule {
-			if f.Stays {
-				drawn++
-			}
-		}
-	}
-	if drawn < 10 {
-		t.Errorf("a node stays down in %d of 400 seeds, want at least 10", drawn)
-	}
-}
-
 func TestTopicChangesKeepSpareReplicaWhileNodeStaysDown(t *testing.T) {
 	p := basePlan()
 	p.Cluster.Topics[0].Config["min.insync.replicas"] = "2"
 	p.Schedule = Schedule{{At: seconds(6), Kind: Crash, Target: Node(1), Stays: true}}
-	for seed := range uint64(30) {
-		changed := p.clone()
-		addTopicChanges(Stream(seed, "test"), &changed)
-		if !changed.Promises().Progress {
-			t.Errorf("seed %d: progress is not required with the changes %v", seed, changed.Side.TopicChanges)
-		}
-	}
 	p.Side.TopicChanges = []TopicChange{
 		{At: seconds(7), Topic: "t0", Config: map[string]string{"min.insync.replicas": "3"}},
 		{At: seconds(8), Topic: "t0", Config: map[string]string{"min.insync.replicas": "2"}},
@@ -101,21 +72,5 @@ func TestLossDuringMaintenanceMustLeaveAMajorityAndAReplica(t *testing.T) {
 		if got := p.ElectsWithoutDownNode(); got != c.elects {
 			t.Errorf("%s: leaders are required: got %t, want %t", c.name, got, c.elects)
 		}
-	}
-}
-
-func TestMaintenancePlansHaveEveryEvent(t *testing.T) {
-	missing := slices.Concat(maintenanceDamage, maintenanceEvents, []Kind{CopyCluster})
-	for turn := range uint64(200) {
-		for _, total := range []time.Duration{RunMin, RunDefault} {
-			p := generateMaintenance(turn*27+23, turn, total)
-			if err := p.Validate(); err != nil || !p.isMaintenance() || len(lossyTopics(p)) > 0 {
-				t.Fatalf("want a valid plan that requires leaders and all records, got error %v for\n%s", err, text(t, p))
-			}
-			missing = slices.DeleteFunc(missing, p.Schedule.has)
-		}
-	}
-	if len(missing) > 0 {
-		t.Errorf("no plan has the faults %v, want each at least once", missing)
 	}
 }

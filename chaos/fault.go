@@ -49,6 +49,9 @@ func (f Fault) String() string {
 		if t.waits() {
 			fmt.Fprintf(&b, " within %s, delay %s, times %d", t.Within, t.Delay, f.firingsMax())
 		}
+		if t.FixedEnd {
+			fmt.Fprintf(&b, ", until %s", f.End())
+		}
 	}
 	return b.String()
 }

@@ -27,7 +27,8 @@ func Draw(seed uint64) Plan { return DrawFor(seed, RunDefault) }
 // acknowledged with acks=all must not be lost, except in a topic that allows unclean elections.
 //
 // [PlanKinds] lists the kinds of plan, and their seeds. Some plans of most kinds also have tiered
-// topics, client profiles, an aged cluster or a small page cache.
+// topics, client profiles, an aged cluster or a small page cache. A third have a core, which makes
+// the run longer by [Plan.Core].
 func DrawFor(seed uint64, total time.Duration) Plan {
 	p := generateBySeed(seed, total)
 	if p.ResumeWithin > 0 || p.BoundsDisk() {
@@ -44,6 +45,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateSmallCache(&p)
 	generateUndo(&p)
 	p.useDefaultSync()
+	generateCore(&p)
 	return p
 }
 
@@ -89,7 +91,6 @@ func generatePlan(seed uint64, total time.Duration, defaults bool) Plan {
 	generateReassignments(Stream(seed, "reassignments"), &p)
 	p.Schedule = generateSchedule(Stream(seed, "faults"), &p)
 	generateMovesOfIsolatedLeaders(Stream(seed, "moves-of-overthrown"), &p)
-	generateDownNode(Stream(seed, "core"), &p)
 	generateUnclean(&p)
 	reassignInternal(Stream(seed, "internal-reassignments"), &p)
 	reassignAfterFaults(Stream(seed, "hurried-reassignments"), &p)

@@ -16,9 +16,11 @@ type shape struct {
 
 // shapes lists the layouts of the plans with an activity. Large ones are rare, because every node costs time.
 var shapes = []option[shape]{
-	{shape{nodes: 3}, 34},
+	{shape{nodes: 2}, 9},
+	{shape{nodes: 3, quorum: Quorum{Single: true}}, 7},
+	{shape{nodes: 3}, 24},
 	{shape{nodes: 3, racks: 3}, 10},
-	{shape{nodes: 4}, 22},
+	{shape{nodes: 4}, 16},
 	{shape{nodes: 4, racks: 2}, 10},
 	{shape{nodes: 4, quorum: Quorum{Single: true, Dedicated: true}}, 4},
 	{shape{nodes: 5, quorum: Quorum{Five: true}}, 4},
@@ -62,6 +64,9 @@ func emptyActivity(r *rand.Rand, seed uint64, total time.Duration) Plan {
 		c.useDefaults()
 	}
 	c.Nodes, c.Racks, c.Quorum, c.Topics, c.Dirs = layout.nodes, layout.racks, layout.quorum, c.Topics[:1], between(r, 1, 2)
+	if t := &c.Topics[0]; c.Nodes < t.ReplicationFactor {
+		t.ReplicationFactor, t.Config["min.insync.replicas"] = c.Nodes, pick(r, "1", "1", "2")
+	}
 	first := []string{c.Topics[0].Name}
 	p.Producers, p.Consumers = []Producer{randomProducer(r, first, float64(between(r, 3, 12)))}, []Consumer{randomConsumer(r, first)}
 	p.Producers[0].Acks, p.Consumers[0].Pause = "all", millis(between(r, 200, 1000))
@@ -96,6 +101,7 @@ var activityAdditions = []addition{
 	{"listeners", listenerSeeds, addClientListener},
 	{"authentication", 0.1, addAuthentication},
 	{"bootstrap", bootstrapSeeds, func(_ *rand.Rand, p *Plan) { p.Cluster.Quorum.Bootstrap = true }},
+	{"acks-one", 0.4, addAcksOneProducer},
 	{"cleanup", 0.25, addCleanup},
 	{"group", 0.3, addLastingGroup},
 	{"shares", 0.1, addShares},
@@ -111,6 +117,13 @@ var activityAdditions = []addition{
 	{"misconfigurations", 0.5, func(_ *rand.Rand, p *Plan) { generateMisconfigurations(p) }},
 	{"succession", 0.3, addSuccession},
 	{"age", 0.1, func(r *rand.Rand, p *Plan) { p.Cluster.Age = randomAge(r) }},
+}
+
+// addAcksOneProducer adds a producer with acks=1 for the first topic.
+func addAcksOneProducer(r *rand.Rand, p *Plan) {
+	producer := randomProducer(r, p.Producers[0].Topics, float64(between(r, 5, 20)))
+	producer.Acks, producer.Idempotent = "1", false
+	p.Producers = append(p.Producers, producer)
 }
 
 // addLastingGroup adds a group whose sessions are as long as those of the activity's members.

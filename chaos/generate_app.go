@@ -25,17 +25,9 @@ const (
 // DrawForApp generates the plan to which WithAppOf adds a user's program. It is DrawUnfocused without
 // the faults that corrupt fetch responses. Several client libraries do not verify checksums by
 // default, so nothing shows which records such a response has delivered.
-//
-// No node stays down, because partitions may have to wait for it (see downnodes.go), and the run
-// then shows nothing about the program.
 func DrawForApp(seed uint64, total time.Duration) Plan {
 	p := DrawUnfocused(seed, total)
 	p.Schedule = slices.DeleteFunc(p.Schedule, func(f Fault) bool { return f.Kind == BitRot || f.Kind == Decay })
-	for i := range p.Schedule {
-		if f := &p.Schedule[i]; f.Stays {
-			f.Stays, f.For = false, p.Phases.FaultsEnd()-f.At
-		}
-	}
 	return p
 }
 

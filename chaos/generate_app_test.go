@@ -62,9 +62,6 @@ func TestAppPlansHaveNoClientsOrUnusualLimits(t *testing.T) {
 		if p.mayLoseAcksAll(AppTopic{Name: "orders", Partitions: 1}.On(&p.Cluster)) {
 			t.Errorf("seed %d: the faults may lose the app's acknowledged records", seed)
 		}
-		if left := p.Left(); len(left) > 0 {
-			t.Errorf("seed %d: the nodes %v stay down, want all back when the faults end", seed, left)
-		}
 		for _, f := range p.Schedule {
 			if f.Kind == BitRot || f.Kind == Decay {
 				t.Errorf("seed %d: the fault %s can corrupt what the app fetches", seed, f)

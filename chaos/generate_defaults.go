@@ -44,7 +44,7 @@ func (p *Plan) setsTimeouts() bool {
 // leader.recovery.timeout.ms, so that using the wrong one has an effect.
 func generateUncleanRecovery(p *Plan) {
 	r := Stream(p.Seed, "recovery-timeouts")
-	if r.Float64() < uncleanRecoverySeeds && p.setsTimeouts() && len(p.Left()) == 0 {
+	if r.Float64() < uncleanRecoverySeeds && p.setsTimeouts() {
 		p.Cluster.Config[uncleanRecoveryKey] = strconv.Itoa(between(r, 5100, 5600))
 	}
 }

@@ -157,7 +157,7 @@ func (p *Plan) hasLongFullDisk() bool {
 func generateLongFullDisk(p *Plan) {
 	r := Stream(p.Seed, "long-full")
 	length := max(p.Phases.Faults*2/3, fullMin)
-	if r.Float64() >= fullSeeds || length > p.Phases.Faults || len(p.Left()) > 0 {
+	if r.Float64() >= fullSeeds || length > p.Phases.Faults {
 		return
 	}
 	gen := &generator{r: r, cluster: &p.Cluster}

@@ -136,8 +136,7 @@ func (gen *generator) events(fam family, from Duration, interval, length time.Du
 //   - power losses of the whole cluster;
 //   - either the power losses of a single node or the unclean shutdowns of the other nodes.
 func withinLimits(swarm *rand.Rand, s Schedule, p *Plan) Schedule {
-	// If a node stays down, its final crash must be kept, so the power losses are removed instead.
-	keepPower := swarm.Float64() < 0.5 && len(p.Left()) == 0
+	keepPower := swarm.Float64() < 0.5
 	s = keepingCopies(s)
 	for _, t := range p.Cluster.Topics {
 		if p.Cluster.flushesEach(t) {

@@ -16,14 +16,14 @@ func TestFocusedPlansAreValid(t *testing.T) {
 			if !reflect.DeepEqual(p, DrawFor(seed, total)) {
 				t.Fatalf("seed %d yields different plans", seed)
 			}
-			if err := p.Validate(); err != nil || p.Phases.End().D() != total {
+			if err := p.Validate(); err != nil || (p.Phases.End() - p.Core).D() != total {
 				t.Fatalf("seed %d for %s lasts %s (error %v), want a valid plan of that length", seed, total, p.Phases.End(), err)
 			}
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {
 				t.Errorf("seed %d for %s promises %+v, want progress and no loss", seed, total, promises)
 			}
 			if i := slices.IndexFunc(p.Schedule, func(f Fault) bool {
-				return f.Kind.TakesProcess() && f.Kind != LateStart && f.End() < p.Phases.FaultsEnd()
+				return f.Kind.TakesProcess() && f.Kind != LateStart && f.End() < p.CoreStart()
 			}); i >= 0 {
 				t.Errorf("seed %d for %s stops a process early: %v", seed, total, p.Schedule[i])
 			}

@@ -140,7 +140,7 @@ const (
 // that a member left, its partitions stay unavailable to the others until its session expires.
 func generateLeavingMembers(p *Plan) {
 	r := Stream(p.Seed, "quitters")
-	if r.Float64() >= leavingMemberSeeds || p.Cluster.Nodes < 3 || len(p.Left()) > 0 || len(p.Schedule) == 0 {
+	if r.Float64() >= leavingMemberSeeds || p.Cluster.Nodes < 3 || len(p.Schedule) == 0 {
 		return
 	}
 	candidate := p.clone()

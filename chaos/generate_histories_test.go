@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -19,6 +20,8 @@ func TestReplicationFociHaveTheirFaults(t *testing.T) {
 			if err := p.Validate(); err != nil || !p.Promises().Progress || len(lossyTopics(p)) > 0 {
 				t.Fatalf("seed %d for %s: got error %v and the promises %+v, want progress and no loss", seed, total, err, p.Promises())
 			}
+			p.Schedule = slices.DeleteFunc(p.Schedule, func(f Fault) bool { return f.End() > p.CoreStart() })
+			p.Phases.Faults -= p.Core
 			elections, lengths := 0, map[Kind]Duration{}
 			for _, f := range p.Schedule {
 				lengths[f.Kind] += f.For

@@ -60,7 +60,7 @@ const (
 // end.
 func generateSparse(p *Plan) {
 	r := Stream(p.Seed, "sparse-faults")
-	if r.Float64() >= sparseSeeds || len(p.Schedule) == 0 || p.Gentle() || len(p.Left()) > 0 {
+	if r.Float64() >= sparseSeeds || len(p.Schedule) == 0 || p.Gentle() {
 		return
 	}
 	from := p.Schedule[r.IntN(len(p.Schedule))].At

@@ -122,7 +122,7 @@ var contentKinds = []Kind{Remount, ForeignFiles, LostLog, MissingDir}
 // disk or power, that node is chosen.
 func generateContentFaults(p *Plan) {
 	r := Stream(p.Seed, "contents")
-	if r.Float64() >= contentSeeds || len(p.Schedule) == 0 || len(p.Left()) > 0 {
+	if r.Float64() >= contentSeeds || len(p.Schedule) == 0 {
 		return
 	}
 	victim := between(r, 1, p.Cluster.Nodes)

@@ -43,7 +43,7 @@ func Mutate(seed uint64, plan, mate Plan) Plan {
 	r, mateCopy := Stream(seed, "mutation"), mate.clone()
 	for range mutationsMax {
 		m := mutation{r: r, plan: plan.clone(), mate: &mateCopy}
-		m.plan.ResumeWithin, m.plan.DiskBounds = 0, DiskBounds{} // they hold only for the original faults
+		m.plan.ResumeWithin, m.plan.Core, m.plan.DiskBounds = 0, 0, DiskBounds{} // they hold only for the original faults
 		m.spliceSchedule()
 		for r.Float64() < anotherChange {
 			weighted(r, changes)(&m)
@@ -129,19 +129,12 @@ func (m *mutation) length() Duration {
 	return max(millis(10), exponential(m.r, span(m.r, lengthMin, lengthMax), lengthCutoff))
 }
 
-// fault returns a random fault of the schedule, or nil if there is none. Permanent faults are
-// excluded, because the phase lengths depend on them.
+// fault returns a random fault of the schedule, or nil if there is none.
 func (m *mutation) fault() *Fault {
-	var all []*Fault
-	for i := range m.plan.Schedule {
-		if f := &m.plan.Schedule[i]; !f.Stays {
-			all = append(all, f)
-		}
-	}
-	if all == nil {
+	if len(m.plan.Schedule) == 0 {
 		return nil
 	}
-	return all[m.r.IntN(len(all))]
+	return &m.plan.Schedule[m.r.IntN(len(m.plan.Schedule))]
 }
 
 // insertFaults adds one event of a random family, even one that the plan does not use yet.
@@ -164,7 +157,7 @@ func (m *mutation) removeFaults() {
 	}
 	one, all := *gone, m.r.IntN(3) == 0
 	m.plan.Schedule = slices.DeleteFunc(m.plan.Schedule, func(f Fault) bool {
-		return !f.Stays && f.Kind == one.Kind && (all || f.At == one.At && f.Target == one.Target)
+		return f.Kind == one.Kind && (all || f.At == one.At && f.Target == one.Target)
 	})
 }
 
@@ -217,7 +210,7 @@ func (m *mutation) spliceSchedule() {
 	if to < from {
 		from, to = to, from
 	}
-	within := func(f Fault) bool { return !f.Stays && from <= f.At && f.At < to }
+	within := func(f Fault) bool { return from <= f.At && f.At < to }
 	if m.r.IntN(2) == 0 {
 		m.plan.Schedule = slices.DeleteFunc(m.plan.Schedule, within)
 	}
@@ -270,11 +263,10 @@ func (m *mutation) changeProducer(i int) {
 	m.plan.Producers[i] = generated
 }
 
-// changeTimeouts regenerates the brokers' timeouts or a topic's segment size. The timeouts are kept
-// if a node stays down, because the phase lengths were derived from them.
+// changeTimeouts regenerates the brokers' timeouts or a topic's segment size.
 func (m *mutation) changeTimeouts() {
 	c := &m.plan.Cluster
-	if m.r.IntN(2) == 0 && m.plan.Left() == nil {
+	if m.r.IntN(2) == 0 {
 		c.generateTimeouts(m.r)
 		return
 	}

@@ -79,28 +79,6 @@ func holds(s Schedule, f Fault) bool {
 	return slices.ContainsFunc(s, func(g Fault) bool { return reflect.DeepEqual(f, g) })
 }
 
-// If a node stays down, mutations keep its fault and the session timeout.
-func TestMutationsKeepTheNodeThatStaysDown(t *testing.T) {
-	found := 0
-	for seed := range uint64(60) {
-		plan := Draw(seed)
-		if plan.Left() == nil {
-			continue
-		}
-		found++
-		stays := plan.Schedule[slices.IndexFunc(plan.Schedule, func(f Fault) bool { return f.Stays })]
-		for again := range uint64(20) {
-			m := Mutate(again, plan, Draw(seed+1))
-			if !holds(m.Schedule, stays) || m.Cluster.session() != plan.Cluster.session() {
-				t.Fatalf("seed %d, mutation %d changed the permanent fault or the session timeout: %v", seed, again, m.Schedule)
-			}
-		}
-	}
-	if found == 0 {
-		t.Error("no plan leaves a node broken")
-	}
-}
-
 // Mutations respect the durability limits: without syncs, two nodes never both lose power.
 func TestMutationsStayWithinTheLimits(t *testing.T) {
 	plan := Draw(2)

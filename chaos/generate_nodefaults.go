@@ -1,11 +1,5 @@
 package chaos
 
-import (
-	"math/rand/v2"
-	"slices"
-	"time"
-)
-
 // nodeFamilies are the faults of a process, its clocks and its sockets, other than plain crashes
 // and partitions. Like diskFamilies, they are enabled independently of the main families.
 var nodeFamilies = []family{
@@ -64,36 +58,4 @@ func (gen *generator) noConnects() []Fault {
 		out = append(out, Fault{At: gen.at + millis(between(gen.r, 1, 200)), Kind: Reset, Target: out[0].Target, Params: Params{Clients: gen.coin()}})
 	}
 	return out
-}
-
-const (
-	// downNodeSeeds is the fraction of seeds in which a node stays down, provided that the other
-	// nodes can make progress without it (see downnodes.go).
-	downNodeSeeds = 0.3
-	// finalCrashWindow is the period at the end of the fault phase in which the node that stays
-	// down crashes.
-	finalCrashWindow = 3 * time.Second
-)
-
-// generateDownNode makes one node crash permanently in some plans. It removes the faults that can
-// make a node lose data, because the cluster might then have to wait for that node (see
-// downnodes.go). It also moves time from the fault phase to the heal phase: the other nodes must
-// detect the failure, possibly a second time under a new controller.
-func generateDownNode(r *rand.Rand, p *Plan) {
-	stays := Fault{Kind: Crash, Target: Node(between(r, 1, p.Cluster.Nodes)), Stays: true}
-	before, notice := millis(between(r, 1, int(finalCrashWindow.Milliseconds()))), 2*p.Cluster.session()
-	if r.Float64() >= downNodeSeeds || !p.mayLeaveOneDown() || p.Phases.Faults < notice+2*Duration(finalCrashWindow) {
-		return
-	}
-	p.Phases.Faults -= notice
-	p.Phases.Heal += notice
-	end := p.Phases.FaultsEnd()
-	stays.At = end - before
-	p.Schedule = slices.DeleteFunc(p.Schedule, func(f Fault) bool { return f.Kind.Doubtful() || f.At >= end })
-	for i := range p.Schedule {
-		f := &p.Schedule[i]
-		f.For = min(f.For, end-f.At)
-	}
-	p.Schedule = append(p.Schedule, stays)
-	p.Schedule.sort()
 }

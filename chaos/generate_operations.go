@@ -21,7 +21,7 @@ const (
 // replicas. Faults strike meanwhile.
 func generateOperations(p *Plan) {
 	r := Stream(p.Seed, "operations")
-	if r.Float64() >= operationSeeds || p.Cluster.Nodes < 3 || p.Cluster.Nodes+2 > nodesMax || len(p.Left()) > 0 ||
+	if r.Float64() >= operationSeeds || p.Cluster.Nodes < 3 || p.Cluster.Nodes+2 > nodesMax ||
 		slices.ContainsFunc(p.Cluster.Topics, func(t Topic) bool { return t.ReplicationFactor < 2 }) {
 		return
 	}

@@ -36,7 +36,7 @@ const flickerSeeds = 0.15
 // ways.
 func generateFlicker(p *Plan) {
 	r := Stream(p.Seed, "flicker")
-	if r.Float64() >= flickerSeeds || len(p.Schedule) == 0 || p.Gentle() || len(p.Left()) > 0 {
+	if r.Float64() >= flickerSeeds || len(p.Schedule) == 0 || p.Gentle() {
 		return
 	}
 	flicker := p.generator(r).flicker(p.Phases.Calm)

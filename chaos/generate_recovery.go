@@ -111,7 +111,7 @@ func (p *Plan) disturb(r *rand.Rand) {
 // compatible with their faults.
 func generateMixedDisaster(p *Plan) {
 	r := Stream(p.Seed, "mixed-disaster")
-	if r.Float64() >= mixedDisasterSeeds || p.Gentle() || len(p.Left()) > 0 || p.Phases.Faults < disasterTime+millis(2000) {
+	if r.Float64() >= mixedDisasterSeeds || p.Gentle() || p.Phases.Faults < disasterTime+millis(2000) {
 		return
 	}
 	generators := []func(*generator) []Fault{(*generator).restoreOne, (*generator).deleteSegments, (*generator).readdress, (*generator).changeLogDirs}

@@ -89,7 +89,7 @@ const (
 // were truncated and replaced (KIP-320).
 func generateUnclean(p *Plan) {
 	r := Stream(p.Seed, "unclean")
-	if r.Float64() >= uncleanSeeds || p.Cluster.Nodes < 3 || len(p.Schedule) == 0 || len(p.Left()) > 0 {
+	if r.Float64() >= uncleanSeeds || p.Cluster.Nodes < 3 || len(p.Schedule) == 0 {
 		return
 	}
 	candidate := *p
@@ -142,7 +142,7 @@ const (
 // faults that leave only a stale replica of it running. No acknowledged record may be lost.
 func generateNodeSettings(p *Plan) {
 	r := Stream(p.Seed, "settings")
-	if r.Float64() >= settingsSeeds || p.Cluster.Nodes < 3 || len(p.Schedule) == 0 || len(p.Left()) > 0 {
+	if r.Float64() >= settingsSeeds || p.Cluster.Nodes < 3 || len(p.Schedule) == 0 {
 		return
 	}
 	candidate := *p

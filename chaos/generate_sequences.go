@@ -13,6 +13,7 @@ var sequences = []family{
 	{name: "blackout", probability: sequenceOn, serial: true, generate: (*generator).blackout},
 	{name: "arbiter", probability: sequenceOn, serial: true, generate: (*generator).arbiter},
 	{name: "estranged", probability: sequenceOn, serial: true, generate: (*generator).staleLeader},
+	{name: "long-pause", probability: sequenceOn, serial: true, generate: (*generator).longPause},
 }
 
 // sequenceOn is the probability that a seed enables a sequence. It is high because sequences find
@@ -36,6 +37,12 @@ func (gen *generator) isolateLeader(at Duration, leader Selector) Fault {
 // that its divergent records are still being written when it has to truncate them.
 func (gen *generator) depose() []Fault {
 	return gen.slowReturn([]Fault{gen.isolateLeader(gen.at, gen.randomLeader())})
+}
+
+// longPause suspends a node for longer than a session. It wakes with expired timers, and with requests
+// that were sent to its former roles.
+func (gen *generator) longPause() []Fault {
+	return []Fault{{At: gen.at, For: gen.cluster.session() + millis(between(gen.r, 500, 4000)), Kind: Pause, Target: gen.victim()}}
 }
 
 // slowReturn adds, half of the time, a slowdown of all disks around the end of the first fault.

@@ -37,7 +37,6 @@ var brokerConditions = []struct {
 	{"offsets.topic.segment.bytes", func(p *Plan) bool { return p.Activity == nil }},
 	{clusterTimingKeys, (*Plan).setsTimeouts},
 	{"transaction*", (*Plan).Transacts},
-	{leaderRecoveryKey, func(p *Plan) bool { return len(p.Left()) == 0 }},
 	{"log.cleaner.*", func(p *Plan) bool { return p.Cluster.Config["log.cleaner.backoff.ms"] != "" }},
 	{"quota.*", func(p *Plan) bool { return len(p.Cluster.Quotas) > 0 }},
 	{"*alter.log.dirs.*", func(p *Plan) bool { return len(p.ReplicaMoves) > 0 }},

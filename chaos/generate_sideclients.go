@@ -165,9 +165,6 @@ func addTopicChanges(r *rand.Rand, p *Plan) {
 				p.Side.TopicChanges = append(p.Side.TopicChanges, TopicChange{At: at, Topic: t.Name, Partitions: t.Partitions})
 			}
 		case 1: // temporarily require acknowledgement by every replica
-			if len(p.Left()) > 0 {
-				continue // see rule (b) in downnodes.go
-			}
 			change(at, map[string]string{"min.insync.replicas": strconv.Itoa(t.ReplicationFactor)})
 			at = min(at+millis(between(r, 500, 4000)), end)
 			change(at, map[string]string{"min.insync.replicas": strconv.Itoa(p.Cluster.MinInsyncReplicas(t))})

@@ -127,7 +127,7 @@ func generateStepReassignment(r *rand.Rand, p *Plan, s *ActivityStep) {
 	aimAtAnyTopic(r, p, s)
 	brokers, factor := p.Cluster.Brokers(), p.Cluster.Topics[0].ReplicationFactor
 	if p.Activity.topic(s.Topics[0]) != nil {
-		factor = min(factor+pick(r, -1, 0, 0, 1), len(brokers))
+		factor = min(max(factor+pick(r, -1, 0, 0, 1), 2), len(brokers)) // The durability limits assume a second copy.
 	}
 	for _, index := range r.Perm(len(brokers))[:factor] {
 		s.Nodes = append(s.Nodes, brokers[index])

@@ -21,6 +21,7 @@ func DrawTiered(seed uint64, total time.Duration) Plan {
 		p = DrawUnfocused(seed, total)
 	}
 	addTiering(&p)
+	generateCore(&p)
 	return p
 }
 
@@ -31,12 +32,11 @@ func generateTiering(p *Plan) {
 }
 
 // mayTier reports whether a plan's guarantees also hold with tiered topics. They do not if the
-// quorum may lose metadata, because older metadata refers to objects that have been deleted. A node
-// that goes down for maintenance needs a period without faults, which the store's would end. A
+// quorum may lose metadata, because older metadata refers to objects that have been deleted. A
 // plan with a restore is tiered already.
 func (p *Plan) mayTier() bool {
 	_, rollback := p.MetadataRollback()
-	return !rollback && p.Migration == nil && p.Restore == nil && !p.isMaintenance()
+	return !rollback && p.Migration == nil && p.Restore == nil
 }
 
 // tieringAdditions lists the optional clients and faults that are added to a tiered plan. Each is
@@ -280,7 +280,7 @@ func addHandOvers(r *rand.Rand, p *Plan) {
 
 // addTierTriggers adds faults that hit a leader just before or after it commits a manifest.
 func addTierTriggers(r *rand.Rand, p *Plan) {
-	if len(p.Schedule) == 0 || p.hasLongFullDisk() || len(p.Left()) > 0 {
+	if len(p.Schedule) == 0 || p.hasLongFullDisk() {
 		return
 	}
 	kinds := nonFatalKinds
@@ -307,7 +307,7 @@ func (p *Plan) mayRestart() bool {
 // addUncleanElections adds faults that elect a replica whose log lacks records that are already
 // tiered.
 func addUncleanElections(r *rand.Rand, p *Plan) {
-	if p.Cluster.Nodes < voters || len(p.Left()) > 0 || p.hasLongFullDisk() {
+	if p.Cluster.Nodes < voters || p.hasLongFullDisk() {
 		return
 	}
 	if p.Cluster.topic(uncleanTopic) == nil {
@@ -326,7 +326,7 @@ func addUncleanElections(r *rand.Rand, p *Plan) {
 // addWipe replaces a node's disk once the tier has records, and lets the node lead afterwards. For
 // Quorum.Alone, see generateQuorum.
 func addWipe(r *rand.Rand, p *Plan) {
-	if len(p.Left())+len(p.Operations)+len(p.VoterChanges) > 0 || p.hasLongFullDisk() || p.Cluster.Quorum.Single || p.Schedule.has(MissingDir) ||
+	if len(p.Operations)+len(p.VoterChanges) > 0 || p.hasLongFullDisk() || p.Cluster.Quorum.Single || p.Schedule.has(MissingDir) ||
 		p.Cluster.Quorum.Alone > 0 || slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind.has(byOperator) }) {
 		return
 	}
@@ -338,7 +338,7 @@ func addWipe(r *rand.Rand, p *Plan) {
 // addOutageUntilFull makes the store unreachable for all nodes. Their disks then fill up, because
 // they may not delete segments that have not been uploaded.
 func addOutageUntilFull(r *rand.Rand, p *Plan) {
-	if len(p.Left()) > 0 || p.Schedule.has(FullDisk) || p.configures("log.dir.reserve.bytes") {
+	if p.Schedule.has(FullDisk) || p.configures("log.dir.reserve.bytes") {
 		return
 	}
 	at, length := p.Phases.Calm+p.Phases.Faults/100*Duration(between(r, 10, 30)), p.Phases.Faults/100*Duration(between(r, 25, 40))

@@ -80,6 +80,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		generateSmallCache(&want)
 		generateUndo(&want)
 		want.useDefaultSync()
+		generateCore(&want)
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
 		}

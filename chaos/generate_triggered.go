@@ -69,7 +69,7 @@ func (gen *generator) triggeredFaultOf(kinds []option[Kind]) []Fault {
 		target = Node(gen.power)
 	}
 	f := gen.fault(kind, target, params)[0]
-	if kind.Partitions() && gen.coin() {
+	if (kind.Partitions() || kind == Pause) && gen.coin() {
 		f.For = gen.cluster.session() + millis(between(gen.r, 500, 4000)) // long enough to elect another leader
 	}
 	f.After = Trigger{Probe: AnyProbe, Times: weighted(gen.r, []option[int]{{1, 60}, {2, 25}, {3, 15}})}

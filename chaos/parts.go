@@ -92,6 +92,7 @@ func Parts() []Part {
 		{"operations", CanRunClients | CanOperate},
 		{"succession", CanRunClients | CanOperate},
 		{"resume_within", CanTimeFaults},
+		{"core", simulatedClient},
 		{"voter_changes", simulatedClient},
 		{"rights", simulatedClient},
 		{"tenant", simulatedClient},

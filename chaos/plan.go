@@ -30,6 +30,9 @@ type Plan struct {
 	// ResumeWithin, if set, requires service between that long after the first fault and the end of the
 	// fault phase (see lasting.go).
 	ResumeWithin Duration `json:"resume_within,omitzero"`
+	// Core, if set, is the last part of the fault phase, in which only some nodes are healed and must
+	// serve (see core.go).
+	Core Duration `json:"core,omitzero"`
 	// DiskBounds, if set, limit what stored data may cost.
 	DiskBounds DiskBounds `json:"disk_bounds,omitzero"`
 	// Reassignments and ReplicaMoves are operator requests that run alongside the faults.
@@ -173,7 +176,7 @@ func (p *Plan) Validate() error {
 	if err := p.Schedule.check(&cluster, p.Phases); err != nil {
 		return err
 	}
-	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.checkAge(), p.checkDisk(), p.Branch.check())
+	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkCore(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.checkAge(), p.checkDisk(), p.Branch.check())
 }
 
 // checkEach validates each client in a list. name is the list's JSON name.

@@ -322,7 +322,7 @@ func (p *Plan) checkOperatorFault(index int) error {
 		return fmt.Errorf("for must be at least %s with the cluster's session and quorum timeouts, got %s", least, f.For)
 	}
 	for i, other := range p.Schedule {
-		unrelated := other.Kind == Backup || other.Kind == CopyCluster || other.Stays && f.Kind == ReplaceHung && p.isMaintenance()
+		unrelated := other.Kind == Backup || other.Kind == CopyCluster || f.Kind == ReplaceHung && p.isMaintenanceDuring(other, f)
 		if i != index && !unrelated && other.overlaps(f.At-quietTime, f.End()) {
 			return fmt.Errorf("no other fault may be active during this one or in the %s before it, but schedule[%d] is", quietTime, i)
 		}

@@ -110,6 +110,9 @@ func (r *Runner) Reached(at Duration, node int, probe string, again bool) (trigg
 		if nodes, err := r.resolve(f.Target); err != nil || !slices.Contains(nodes, node) {
 			continue
 		}
+		if t.FixedEnd {
+			f.For += f.At + t.Within - at
+		}
 		f.At, f.Target, f.After = at+t.Delay, Node(node), Trigger{Probe: probe}
 		r.instances[i] = f
 		r.firings[i]++

@@ -16,6 +16,8 @@ type Trigger struct {
 	Within Duration `json:"within,omitzero"` // how long after the fault's At it can be triggered
 	Delay  Duration `json:"delay,omitzero"`  // time from the trigger to the fault
 	Times  int      `json:"times,omitempty"` // how often the fault may fire, one at a time; default 1
+	// FixedEnd lengthens the fault by the unused part of Within, so that its end does not depend on the trigger.
+	FixedEnd bool `json:"fixed_end,omitempty"`
 }
 
 // triggerTimesMax bounds Times.
@@ -41,6 +43,8 @@ func (t Trigger) check(f Fault, r *kindSpec) error {
 		return fmt.Errorf("after.delay must be between 0 and 1h, got %s", t.Delay)
 	case t.Times < 0 || t.Times > triggerTimesMax:
 		return fmt.Errorf("after.times must be between 0 and %d, got %d", triggerTimesMax, t.Times)
+	case t.FixedEnd && !f.Lasts():
+		return fmt.Errorf("after.fixed_end cannot be used with %s, which has no duration", f.Kind)
 	case f.Stays || f.Kind.has(fromStart) || f.beginsOlder():
 		return fmt.Errorf("after cannot be used with a %s that starts with the run or lasts to its end", f.Kind)
 	case r.targets != nil && !r.targets.has(selection{nodes: []int{voters + 1}}):

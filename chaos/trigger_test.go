@@ -33,6 +33,8 @@ func TestRunnerFiresTriggeredFaults(t *testing.T) {
 			[]state{{6, 1, "isr-of-one", false}, {7, 3, "truncated", false}}, []string{"7s crash [3]", "9s end [3]"}},
 		{"on its own node", waits(Node(3), Trigger{Probe: "truncated", Within: seconds(5), Delay: seconds(0.5)}),
 			[]state{{6, 1, "truncated", false}, {7, 3, "truncated", false}}, []string{"7.5s crash [3]", "9.5s end [3]"}},
+		{"with a fixed end", waits(Everyone, Trigger{Probe: "truncated", Within: seconds(5), Delay: seconds(0.5), FixedEnd: true}),
+			[]state{{6, 1, "truncated", false}}, []string{"6.5s crash [1]", "12.5s end [1]"}},
 		{"with a role", waits(ActiveController, Trigger{Probe: "truncated", Within: seconds(5)}), // the fake's controller is node 2
 			[]state{{6, 1, "truncated", false}, {7, 2, "truncated", false}}, []string{"7s crash [2]", "9s end [2]"}},
 		{"one at a time, and twice", waits(Everyone, Trigger{Probe: "truncated", Within: seconds(9), Times: 2}),

@@ -29,7 +29,7 @@ func generateUndo(p *Plan) {
 	r := Stream(p.Seed, "undo")
 	// Few plans can have this client, so all of those do. Two thirds get the one that checks the order.
 	appends := r.IntN(3) > 0
-	if len(p.Cluster.Topics) == 0 || p.Activity != nil || p.Migration != nil || p.Restore != nil || len(p.Left()) > 0 || !p.Promises().Progress {
+	if len(p.Cluster.Topics) == 0 || p.Activity != nil || p.Migration != nil || p.Restore != nil || !p.Promises().Progress {
 		return
 	}
 	candidate := p.clone()

@@ -25,7 +25,7 @@ func (r *run) build() error {
 	r.simulation = host.New(r.hostConfig())
 	r.answers = answers.New(answers.Config{
 		Ports: []uint16{parts.BrokerPort, parts.InternalPort}, Plan: &r.plan, View: r.view, Calm: r.calm, Report: r, Connected: r.simulation.Network().Connected,
-		Stored: r.stored,
+		Stored: r.stored, StoredAlone: r.uncopied.Acknowledged,
 	})
 	r.target = faults.New(faults.Config{
 		Simulation: r.simulation, View: r.view, Dirs: r.plan.AllLogDirs(guest.DataDir), Newer: r.options.Program, Older: r.options.Older, Fail: r.Fail,
@@ -90,7 +90,7 @@ func (r *run) build() error {
 func (r *run) brokerTask(number int, layout faults.Layout) guest.Task {
 	now := chaos.Duration(r.simulation.Now())
 	task := tasks{&r.plan, layout, r.tasks.login, r.parts}.broker(number, now)
-	if now >= r.plan.Phases.FaultsEnd() {
+	if now >= r.plan.CoreStart() {
 		task.Cluster.Buggify = nil
 	}
 	return task

@@ -102,6 +102,7 @@ type run struct {
 	covered    *coverage.Run // nil without Options.Coverage
 	calm       *check.Calm
 	absent     *check.Absent
+	uncopied   *check.Uncopied
 	answers    *answers.Answers
 	dumped     []*host.Node // the machines whose stacks a violation includes
 	failure    error
@@ -114,6 +115,7 @@ func (r *run) newParts(c *parts.Context) []parts.Part {
 		parts.Authentication(c, o.External.Login),
 		parts.ACLs(c),
 		parts.Store(c),
+		parts.Core(c),
 		parts.Migration(c),
 		parts.Restore(c),
 		app.New(c, app.Options{App: o.App, Services: o.Services, External: o.External, Traffic: o.Traffic}),
@@ -153,6 +155,7 @@ func newRun(options Options) (*run, error) {
 	r.view, r.processes = check.NewView(r.plan.Cluster.Nodes, r), check.NewProcesses(r)
 	r.offices, r.copies = check.NewOffices(&r.plan, r), check.NewCopies(r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
+	r.uncopied = check.NewUncopied(r.view)
 	r.settling.tracker = oracle.Tracker{StallMax: oracle.StallMax, Tight: oracle.Tight(&r.plan)}
 	r.result = result.Result{Seed: r.plan.Seed, Plan: options.Plan}
 	if err := r.build(); err != nil {
@@ -201,6 +204,7 @@ func (r *run) execute() (*result.Result, error) {
 func (r *run) runPhases() error {
 	phases := r.plan.Phases
 	r.scheduleBranch()
+	r.simulation.At(clock.Time(r.plan.CoreStart()), r.endBuggify)
 	r.simulation.At(clock.Time(phases.FaultsEnd()), r.heal)
 	r.nextFault()
 	if err := r.eachPart(func(p parts.Part) func() error { return p.Prepare }); err != nil {
@@ -314,6 +318,16 @@ func (r *run) noteEnd(o chaos.Outcome) {
 	}
 }
 
+// endBuggify turns the buggify points off, in the running processes and in later ones.
+func (r *run) endBuggify() {
+	for i, n := range r.brokers {
+		if r.plan.Cluster.Buggify != nil {
+			n.SetArgs(r.brokerTask(i+1, r.tasks.layout).Args())
+			n.Say(guest.FaultsOver)
+		}
+	}
+}
+
 // heal ends the fault phase. It undoes every fault and starts every broker, except those that stay
 // down (chaos.Plan.Left).
 func (r *run) heal() {
@@ -328,12 +342,7 @@ func (r *run) heal() {
 		r.Fail(err)
 	}
 	left := r.plan.Left()
-	for i, n := range r.brokers {
-		if task := r.tasks.broker(i+1, r.plan.Phases.FaultsEnd()); task.Cluster.Buggify != nil {
-			task.Cluster.Buggify = nil
-			n.SetArgs(task.Args())
-			n.Say(guest.FaultsOver)
-		}
+	for i := range r.brokers {
 		if slices.Contains(left, i+1) {
 			continue
 		}
@@ -385,6 +394,7 @@ func (r *run) checkResult() error {
 	r.view.CheckAvailable(r.simulation.Now())
 	r.view.CheckLasting(table, r.result.Faults)
 	r.view.CheckAcksOne(table)
+	r.uncopied.Check(r.result.Report.Lost, r.result.Faults)
 	r.view.CheckWritable(r.simulation.Now(), table)
 	r.view.CheckWriteLatency(r.simulation.Now(), table)
 	if promises.Progress {

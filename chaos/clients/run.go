@@ -49,6 +49,8 @@ func Run(ctx context.Context, process *workload.Process, task Task, start time.T
 		return workload.Observe(ctx, process, task.Cluster, task.Groups, task.Shares)
 	case RoleElect:
 		return MarkTimeout(ctx, workload.ElectUnclean(ctx, process, task.Leaderless))
+	case RoleCore:
+		return MarkTimeout(ctx, workload.Demand(ctx, process, task.Duties))
 	case RoleFinalRead:
 		return MarkTimeout(ctx, readAll(ctx, process, task))
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"odradek/chaos"
+	"odradek/chaos/workload"
 	"odradek/linearizability/history"
 )
 
@@ -23,6 +24,7 @@ const (
 	RoleFinalRead  = "final-read" // reads everything once and exits
 	RoleObserver   = "observer"   // looks up the offsets of groups and partitions until its deadline
 	RoleElect      = "elect"      // requests unclean elections and exits
+	RoleCore       = "core"       // tests that the healed nodes serve, and exits
 	RoleSharer     = "sharer"     // a member of a share group
 	RoleOperator   = "operator"   // reassigns partitions and exits
 	RoleNodes      = "nodes"      // drains, replaces and removes nodes, and exits
@@ -63,6 +65,7 @@ type Task struct {
 	// standard input ends that period.
 	GraceNs    int64               `json:"grace_ns,omitempty"`
 	Leaderless []history.Partition `json:"leaderless,omitempty"` // for RoleElect
+	Duties     workload.Duties     `json:"duties,omitzero"`      // for RoleCore
 	// Moves and ReplicaMoves are for RoleOperator.
 	Moves        []chaos.Reassignment  `json:"moves,omitempty"`
 	ReplicaMoves []chaos.ReplicaMove   `json:"replica_moves,omitempty"`

@@ -35,6 +35,13 @@ const (
 	GarbledHeader      Excuse = "garbled-header"
 	UncopiedTail       Excuse = "uncopied-tail"
 	OldAddresses       Excuse = "old-addresses"
+	AwaitsOutsider     Excuse = "awaits-outsider"
+	NoQuorum           Excuse = "no-quorum"
+	LeaderCrashed      Excuse = "leader-crashed"
+	LeaderDisk         Excuse = "leader-disk"
+	SessionExpired     Excuse = "session-expired"
+	StoppedUncopied    Excuse = "stopped-uncopied"
+	OlderLeader        Excuse = "older-leader"
 )
 
 // Excuses returns the condition of each excuse.
@@ -49,7 +56,7 @@ func Excuses() map[Excuse]string {
 		EnabledLate:        "Tiering was enabled during the run, and a follower had not learned of it yet. The consumer then returns to the leader, as on Kafka.",
 		RepairFetch:        "A node that repairs its log asked for an offset before another replica's local log. Such a fetch never reads from the object store.",
 		EmptiedUpload:      "Retention deleted all records of an upload while it waited, so its segment is empty and before the log start offset.",
-		TooFewReplicas:     "The node that stays down leaves the partition with fewer replicas than min.insync.replicas.",
+		TooFewReplicas:     "The nodes that stay down, or are outside the core, leave the partition with fewer replicas than min.insync.replicas.",
 		AwaitsLogReport:    "An election waited for the node that stays down, for less than leader.recovery.timeout.ms.",
 		NoController:       "The absent node is the only voter, or a restored voter needs its vote.",
 		NoLeader:           "The partition has no leader, so a replica can't advance its high watermark to the end of the tiered records.",
@@ -68,6 +75,13 @@ func Excuses() map[Excuse]string {
 		GarbledHeader:      "The node's disk corrupts some reads. A batch whose header seems corrupt is sent as it is, and the read for the response may be intact.",
 		UncopiedTail:       "The partition's leader keeps its session, and has acknowledged a record with acks=1 that its fault keeps from being replicated. As in Kafka, it is not replaced.",
 		OldAddresses:       "All nodes have changed their addresses. Each producer of the topic waits so long between attempts that it can't try every old address, and then a bootstrap server, before the heal phase ends.",
+		AwaitsOutsider:     "The partition needs the log of one of its last in-sync replicas, whose node is outside the core.",
+		NoQuorum:           "The core lacks a majority of the voters. It then only has to accept writes with acks=1, on leaders that have kept running.",
+		LeaderCrashed:      "The partition's leader crashed before its followers had copied a record with acks=1.",
+		LeaderDisk:         "The disk of the partition's leader had a fault before its followers had copied a record with acks=1.",
+		SessionExpired:     "The partition's leader was paused, or cut off from the controller, for so long that its session may have expired.",
+		StoppedUncopied:    "The partition's leader was stopped while another fault may have kept its followers from copying a record with acks=1.",
+		OlderLeader:        "The partition's leader ran the previous release, which does not hand over before a planned change of leader.",
 		StaticRejoin:       "A partition was added to a topic of a classic group whose static members restart, and was never processed. As in Kafka, a static leader that restarts gets no rebalance, so it can miss the partition until the next one.",
 	}
 }

@@ -31,14 +31,21 @@ func runCanary(ctx context.Context, p *Process, plan chaos.Canary, cluster chaos
 		for _, at := range newReader(p, cluster, plan.Topics).order {
 			writers.Go(func() {
 				for sent := 0; pause.For(ctx, plan.Every.D()); sent++ {
-					key := fmt.Sprintf("%s-%s-%s-%d", p.Name, level.name, at.topic, at.partition)
-					value := fmt.Sprintf("%s-%d", key, sent)
-					id := p.invoke(history.Event{Op: history.Send, Topic: at.topic, Partition: at.partition, Key: key, Value: value, Acks: acks(level.name)})
-					record := &kgo.Record{Topic: at.topic, Partition: at.partition, Key: []byte(key), Value: []byte(value)}
-					p.delivered(id, record, client.ProduceSync(ctx, record).FirstErr())
+					_, _ = p.sendTo(ctx, client, at, level.name, sent) // The history has the outcome.
 				}
 			})
 		}
 	}
 	return nil
+}
+
+// sendTo writes the record with a number to a partition, and returns its offset. level names the client's acks.
+func (p *Process) sendTo(ctx context.Context, client *kgo.Client, at topicPartition, level string, number int) (int64, error) {
+	key := fmt.Sprintf("%s-%s-%s-%d", p.Name, level, at.topic, at.partition)
+	value := fmt.Sprintf("%s-%d", key, number)
+	id := p.invoke(history.Event{Op: history.Send, Topic: at.topic, Partition: at.partition, Key: key, Value: value, Acks: acks(level)})
+	record := &kgo.Record{Topic: at.topic, Partition: at.partition, Key: []byte(key), Value: []byte(value)}
+	err := client.ProduceSync(ctx, record).FirstErr()
+	p.delivered(id, record, err)
+	return record.Offset, err
 }

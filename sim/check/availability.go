@@ -64,7 +64,7 @@ func (v *View) CheckWritable(now clock.Time, table *history.Table) {
 				return s.Asked == p && s.Acks == acks && s.Acknowledged() && s.Done >= int64(from)
 			}) {
 				v.violate("needless-outage", now, "%s has acknowledged no write with acks=%s since %v, although its replicas %v run (leader %d, ISR %v); only node %d is down",
-					p, name, from, v.remainingReplicas(p), newest.line.Leader, newest.line.ISR, left[0])
+					p, name, from, v.replicasExcept(p, left), newest.line.Leader, newest.line.ISR, left[0])
 			}
 		}
 		require(history.AcksOne, "1")
@@ -77,13 +77,16 @@ func (v *View) CheckWritable(now clock.Time, table *history.Table) {
 // LacksReplicas reports whether the nodes that stay down leave a partition with fewer replicas than
 // min.insync.replicas, so that it cannot commit records.
 func (v *View) LacksReplicas(p history.Partition) bool {
-	return v.Plan != nil && len(v.remainingReplicas(p)) < min(v.Plan.MinInsyncReplicasMax(p.Topic), len(v.partitions[p].line.Replicas))
+	return v.Plan != nil && v.lacksReplicasWithout(p, v.Plan.Left())
 }
 
-// remainingReplicas returns the replicas of a partition whose nodes do not stay down.
-func (v *View) remainingReplicas(p history.Partition) []int32 {
-	left := v.Plan.Left()
-	return slices.DeleteFunc(slices.Clone(v.partitions[p].line.Replicas), func(id int32) bool { return slices.Contains(left, int(id)) })
+func (v *View) lacksReplicasWithout(p history.Partition, absent []int) bool {
+	return len(v.replicasExcept(p, absent)) < min(v.Plan.MinInsyncReplicasMax(p.Topic), len(v.partitions[p].line.Replicas))
+}
+
+// replicasExcept returns the replicas of a partition that are not on the absent nodes.
+func (v *View) replicasExcept(p history.Partition, absent []int) []int32 {
+	return slices.DeleteFunc(slices.Clone(v.partitions[p].line.Replicas), func(id int32) bool { return slices.Contains(absent, int(id)) })
 }
 
 // lastInSync returns the replicas that may be needed for a partition's acknowledged records: the

@@ -34,7 +34,7 @@ type StoredBatch struct {
 // that it is obsolete. That partition is left out until the batch is repaired.
 func (c *Cluster) OldBatches() (all [][][]StoredBatch) {
 	for _, p := range c.View.order {
-		replicas := c.View.remainingReplicas(p)
+		replicas := c.View.replicasExcept(p, c.Plan.Left())
 		if len(replicas) < 2 || c.Plan.Trims(p.Topic) || c.Plan.TrimsLocally(p.Topic) {
 			continue
 		}

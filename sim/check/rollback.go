@@ -48,7 +48,10 @@ func (r *rollback) remember(a nodeReport) {
 }
 
 // Exited forgets the state of a node whose process has ended.
-func (v *View) Exited(node string) { delete(v.current, node) }
+func (v *View) Exited(node string) {
+	delete(v.current, node)
+	delete(v.readyAt, node)
+}
 
 // BeginRollback suspends the checks that compare the metadata of different processes.
 func (c *Cluster) BeginRollback() { c.View.rollingBack = true }

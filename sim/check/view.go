@@ -38,6 +38,7 @@ type View struct {
 	vanished   []vanishedLog
 	reads      map[string]readBalance
 	settings   map[string]guest.Line // the newest report of each topic's settings
+	readyAt    map[string]clock.Time // when each running process became ready
 	controller int
 	incarnations
 	eligible
@@ -93,6 +94,7 @@ func NewView(nodes int, report Reporter) *View {
 		byTerm: map[int32]nodeReport{}, digests: map[uint64]nodeReport{}, last: map[nodeKey]processEpoch{}, lastReport: map[string]clock.Time{}, processes: map[string]int{}, learned: map[nodeKey]nodeReport{},
 		everInSync: map[history.Partition][]int32{},
 		rollback:   rollback{current: map[string]*nodeState{}},
+		readyAt:    map[string]clock.Time{},
 		skipped:    map[nodeKey]int32{},
 		reads:      map[string]readBalance{},
 		settings:   map[string]guest.Line{},
@@ -132,6 +134,7 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 		v.processes[node]++
 		delete(v.cleanlyStopped, node)
 	case guest.EventReady:
+		v.readyAt[node] = at
 		v.checkEligible(node, at)
 	case guest.EventStopped:
 		v.Stopped(node)

@@ -38,6 +38,7 @@ const (
 	RoleFinalRead  = clients.RoleFinalRead
 	RoleObserver   = clients.RoleObserver
 	RoleElect      = clients.RoleElect
+	RoleCore       = clients.RoleCore
 	RoleSharer     = clients.RoleSharer
 	RoleOperator   = clients.RoleOperator
 	RoleNodes      = clients.RoleNodes

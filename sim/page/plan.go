@@ -41,11 +41,19 @@ func describePlan(plan *chaos.Plan) []reports.Fact {
 		{Name: "Scripted requests", Words: describeConformance(plan.Conformance)},
 		{Name: "Mirrors", Words: each(plan.Mirrors, func(_ int, m chaos.Mirror) string { return m.String() })},
 		{Name: "Faults", Words: []string{describeSchedule(plan.Schedule)}},
+		{Name: "Core", Words: describeCore(plan)},
 		{Name: "Time", Words: []string{fmt.Sprintf(
 			"calm until %s, faults until %s, then healing until %s, and the final read until %s", p.Calm, p.FaultsEnd(), p.HealEnd(), p.End())}},
 		{Name: "Promised", Words: describeGuarantees(plan)},
 	}
 	return slices.DeleteFunc(facts, func(f reports.Fact) bool { return len(f.Words) == 0 })
+}
+
+func describeCore(plan *chaos.Plan) []string {
+	if plan.Core == 0 {
+		return nil
+	}
+	return append([]string{plan.DescribeCore()}, each(plan.Absences(), func(_ int, f chaos.Fault) string { return f.String() })...)
 }
 
 func describeCluster(c *chaos.Cluster) []string {

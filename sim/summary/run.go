@@ -35,6 +35,9 @@ func Run(w io.Writer, r *result.Result, seen *sim.Recording, kind string) {
 	}
 	Item(w, "Cluster", describeCluster(&r.Plan.Cluster))
 	Item(w, "Clients", describeClients(&r.Plan))
+	if r.Plan.Core > 0 {
+		Item(w, "Core", r.Plan.DescribeCore())
+	}
 	fmt.Fprintln(w)
 	writeTimeline(w, r, seen)
 	fmt.Fprintln(w)

@@ -49,7 +49,11 @@ func writeTimeline(w io.Writer, r *result.Result, seen *sim.Recording) {
 	phases := r.Plan.Phases
 	t := timeline{max(r.Virtual, phases.End().D())}
 	starts := []time.Duration{0, phases.Calm.D(), phases.FaultsEnd().D(), phases.HealEnd().D()}
-	Row(w, "Phase", t.ruler(starts, func(i int) string { return []string{"calm", "faults", "heal", "read"}[i] }))
+	names := []string{"calm", "faults", "heal", "read"}
+	if r.Plan.Core > 0 {
+		starts, names = slices.Insert(starts, 2, r.Plan.CoreStart().D()), slices.Insert(names, 2, "core")
+	}
+	Row(w, "Phase", t.ruler(starts, func(i int) string { return names[i] }))
 	Row(w, "Time", t.ruler(starts, func(i int) string { return fmt.Sprintf("%.0fs", starts[i].Seconds()) }))
 
 	var used [len(symbols)]bool
@@ -90,13 +94,13 @@ func writeTimeline(w io.Writer, r *result.Result, seen *sim.Recording) {
 	Row(w, "", "Faults end where heal starts, and producers stop where read does.")
 }
 
-// ruler returns a line that has each label at the column of its time. A label replaces the end of an
-// earlier one that it overlaps.
+// ruler returns a line that has each label at the column of its time. A label that would overlap an
+// earlier one follows it.
 func (t timeline) ruler(times []time.Duration, label func(i int) string) (line string) {
 	for i, at := range times {
-		line = fmt.Sprintf("%-*.*s%s", t.column(at), t.column(at), line, label(i))
+		line = fmt.Sprintf("%-*s%s ", t.column(at), line, label(i))
 	}
-	return line
+	return strings.TrimRight(line, " ")
 }
 
 // faults returns a lane with the selected faults, each from its start until it was undone. It omits

@@ -45,8 +45,8 @@ type Config struct {
 	// Connected reports whether a connection is open at both ends and usable.
 	Connected func(client, server netsim.End) bool
 	// Stored, if not nil, is called with the base offset of each batch that a node acknowledges
-	// with acks=all.
-	Stored func(at clock.Time, node string, p history.Partition, offset int64)
+	// with acks=all, and StoredAlone with that of each batch with acks=1.
+	Stored, StoredAlone func(at clock.Time, node string, p history.Partition, offset int64)
 	// PermittedOutage is check.Cluster.PermittedOutage. If it is nil, no outage is permitted.
 	PermittedOutage func(history.Partition) oracle.Excuse
 	// TieredRange is check.Cluster.TieredRange. It is needed in plans with an object store.

@@ -8,11 +8,14 @@ import (
 	"odradek/sim/requests"
 )
 
-// onProduceResponse calls Stored for each batch acknowledged with acks=all, before the node's disk
+// onProduceResponse calls Stored or StoredAlone for each acknowledged batch, before the node's disk
 // can change.
 func (a *Answers) onProduceResponse(e *requests.Exchange, resp *kmsg.ProduceResponse) {
-	const all = -1
-	if a.Stored == nil || e.Kept.(*kmsg.ProduceRequest).Acks != all {
+	stored := a.Stored
+	if e.Kept.(*kmsg.ProduceRequest).Acks == 1 {
+		stored = a.StoredAlone
+	}
+	if stored == nil {
 		return
 	}
 	for i := range resp.Topics {
@@ -20,7 +23,7 @@ func (a *Answers) onProduceResponse(e *requests.Exchange, resp *kmsg.ProduceResp
 		id, _ := a.topic(t.Topic, t.TopicID)
 		for j := range t.Partitions {
 			if part := &t.Partitions[j]; part.ErrorCode == 0 && part.BaseOffset >= 0 {
-				a.Stored(clock.Time(e.Answered), e.Server.Host, history.Partition{Topic: a.names[id], Index: part.Partition}, part.BaseOffset)
+				stored(clock.Time(e.Answered), e.Server.Host, history.Partition{Topic: a.names[id], Index: part.Partition}, part.BaseOffset)
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags := command.Flags()
 	flags.Uint64Var(&o.seed, "seed", 1, "seed of the simulation")
 	flags.StringVar(&o.seeds, "seeds", "", "run a campaign over these seeds: A..B, both included")
-	flags.DurationVar(&o.length, "for", chaos.RunDefault, fmt.Sprintf("simulated time per run, %v at least", chaos.RunMin))
+	flags.DurationVar(&o.length, "for", chaos.RunDefault, fmt.Sprintf("simulated time per run, %v at least; a plan with a core adds up to 40s", chaos.RunMin))
 	flags.BoolVar(&o.standard, "standard", false, "run the standard workload, which measures the simulator's speed; only the faults depend on the seed")
 	flags.BoolVar(&o.tiered, "tiered", false, "add an object store, tiered topics and store faults to every seed")
 	flags.BoolVar(&o.migration, "migration", false, "add a second cluster and run a full migration for every seed: mirror, pause, switch, switch back; needs --for 60s or more")
