@@ -17,7 +17,7 @@ export function change({title, fields, request, done, again = false}) {
 
   const form = () => {
     fill(dialog, h("form", {onsubmit: submitting(preview)}, h("h2", title), made && h("p.made", {role: "status"}, made), fields,
-      h("div.buttons", h("button", {type: "button", onclick: close}, "Cancel"), h("button.primary", "Show what will change"))));
+      h("div.buttons.pinned", h("button", {type: "button", onclick: close}, "Cancel"), h("button.primary", "Show what will change"))));
     dialog.querySelector("input, select, textarea")?.focus();
   };
 

@@ -122,7 +122,8 @@ export function load({signal, request, content, draw, everyMs = 5000, isSlow = f
     latest = new AbortController();
     const mine = AbortSignal.any([signal, latest.signal]);
     const patienceMs = isSlow ? 60_000 : overdueMs;
-    const overdue = setTimeout(() => mine.aborted || fail(new Problem("The node or its cluster does not respond.", 0)), patienceMs);
+    const silence = new Problem("The node or its cluster does not respond.", 0);
+    const overdue = setTimeout(() => mine.aborted || fail(silence), patienceMs);
     const started = Date.now();
     try {
       const value = await request(AbortSignal.any([mine, AbortSignal.timeout(3 * patienceMs)]));
