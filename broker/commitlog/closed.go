@@ -115,7 +115,7 @@ func (s *pinnedSegment) storedMismatch(d *directory, names []string, file env.Fi
 	if s.digest, ok = digests[span{s.base, s.next}]; !ok {
 		return Damage{}, nil
 	}
-	r, err := s.findMismatch(file)
+	r, _, err := s.findMismatch(file)
 	return r.damage, err
 }
 

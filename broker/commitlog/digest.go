@@ -16,8 +16,8 @@ import (
 //     may be gone from the later segments.
 //
 // So the log keeps a digest of the batch headers of such segments, stores it (digestfile.go), and
-// compares it with the file before that is first read, compacted or scrubbed. A read compares
-// only the parts that it needs (digestparts.go).
+// compares it with the file before that is read, compacted or scrubbed. A read compares only the
+// parts that it needs (digestparts.go).
 //
 // A stored digest may be older than its segment: after a crash, after a run of an earlier release,
 // or if the digests were restored. Compaction only removes records, so a difference counts as damage
@@ -61,12 +61,12 @@ func (s *segment) needsDigest() bool {
 func (t *damageTracker) checkDigest(s *pinnedSegment, file io.ReaderAt) error {
 	var d Damage
 	if s.digest.known && s.digest.records < s.next-s.base && s.mismatch.Length == 0 {
-		r, err := s.findMismatch(file)
+		r, parts, err := s.findMismatch(file)
 		if err != nil {
 			return err
 		}
-		if d = r.damage; r.newer {
-			t.adoptDigest(s, r.found, nil)
+		if d = r.damage; r.newer || r.found == s.digest {
+			t.adoptDigest(s, r.found, parts)
 		}
 	}
 	t.mu.Lock()
@@ -81,21 +81,18 @@ func (t *damageTracker) checkDigest(s *pinnedSegment, file io.ReaderAt) error {
 	return nil
 }
 
-// findMismatch returns how the file differs from the digest, or the zero reading. It reads the file
-// until two readings agree on a difference.
-func (s *pinnedSegment) findMismatch(file io.ReaderAt) (reading, error) {
+// findMismatch returns how the file differs from the digest, and its parts. It reads the file until it
+// matches, or two readings agree on a difference.
+func (s *pinnedSegment) findMismatch(file io.ReaderAt) (reading, digestParts, error) {
 	var last reading
 	for i := range readingsMax {
-		r, err := s.compareWithDigest(file)
-		if err != nil || r.found == s.digest {
-			return reading{}, err
-		}
-		if i > 0 && r == last {
-			return r, nil
+		r, parts, err := s.compareWithDigest(file)
+		if err != nil || r.found == s.digest || i > 0 && r == last {
+			return r, parts, err
 		}
 		last = r
 	}
-	return reading{}, errUnstableReads
+	return reading{}, nil, errUnstableReads
 }
 
 // reading is the result of comparing a file with its segment's digest.
@@ -105,34 +102,36 @@ type reading struct {
 	newer  bool // the file is intact, and compacted further
 }
 
-func (s *pinnedSegment) compareWithDigest(file io.ReaderAt) (r reading, err error) {
+func (s *pinnedSegment) compareWithDigest(file io.ReaderAt) (r reading, parts digestParts, err error) {
 	asFound := *s // the segment that the file would be, if it is another version
 	if s.settled {
 		if asFound.size, err = s.file.size(); err != nil {
-			return r, err
+			return r, parts, err
 		}
 	}
-	r.found, err = headerDigest(blockwise{file}, asFound.size, func(header record.Batch, _ int64) { asFound.next = header.NextOffset() })
+	r.found, err = headerDigest(blockwise{file}, asFound.size, func(header record.Batch, position int64) {
+		asFound.next, parts = header.NextOffset(), parts.add(header, position)
+	})
 	if err != nil || !r.found.known || r.found.batches == 0 || r.found == s.digest {
-		return r, err
+		return r, parts, err
 	}
 	if r.found.batches == s.digest.batches && r.found.crcs == s.digest.crcs {
 		if r.found.offsets != s.digest.offsets || r.found.weighted != s.digest.weighted {
 			r.damage, err = s.rangeOfBatch(file, s.digest.shiftedBatch(r.found))
 		}
-		return r, err
+		return r, parts, err
 	}
 	if err := asFound.eachIn(asFound.between(asFound.start(), asFound.end()), file, func(record.Batch) error { return nil }); err != nil {
 		if errors.Is(err, ErrDamaged) {
 			err = nil
 		}
-		return r, err
+		return r, parts, err
 	}
 	if r.newer = asFound.end() == s.end() && r.found.records <= s.digest.records; !r.newer && asFound.next <= s.next {
 		r.damage = s.between(s.start(), s.end())
 		r.damage.Outdated = true
 	}
-	return r, nil
+	return r, parts, nil
 }
 
 // headerDigest returns the digest of a file, which is not known if a header is invalid. It calls

@@ -4,14 +4,16 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sort"
 	"strings"
+	"time"
 
 	"odradek/broker/base/aging"
 	"odradek/broker/record"
 )
 
 // Comparing a segment with its digest reads all of it, which a fetch must not wait for. So the digest
-// is also kept for consecutive parts of the segment, and a first read compares only those that it
+// is also kept for consecutive parts of the segment, and a read compares only those that it
 // touches. A part that differs proves nothing by itself: the comparison with the segment's digest then
 // decides. DigestFile has a line for each part:
 //
@@ -33,6 +35,7 @@ const (
 type digestPart struct {
 	start, end, sum int64
 	unchecked       bool // it was loaded, and not compared with the file yet
+	comparedAt      time.Time
 }
 
 func (p *digestPart) add(header record.Batch) {
@@ -114,23 +117,34 @@ func (t *damageTracker) checkDigestBetween(s *pinnedSegment, first, last int64) 
 		return nil
 	}
 	t.mu.RLock()
-	parts, usable := slices.Clone(s.segment.parts), s.current() && s.segment.hasDigestParts()
+	usable := s.current() && s.segment.hasDigestParts()
 	t.mu.RUnlock()
-	if !usable {
-		return t.checkDigest(s, s.file)
+	if usable && t.partsMatch(s.segment, s.file, first, last, func(p digestPart) bool { return p.unchecked }) {
+		return nil
 	}
+	return t.checkDigest(s, s.file)
+}
+
+// partsMatch compares the due parts between two positions, inclusive, with the segment's pinned file.
+// It reports a mismatch if the segment has got another file, because its parts are then unknown.
+func (l *segmentList) partsMatch(s *segment, file *sharedFile, first, last int64, due func(digestPart) bool) bool {
+	l.mu.RLock()
+	from := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].end > first })
+	to := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].start > last })
+	parts, current := slices.Clone(s.parts[from:max(from, to)]), s.file == file
+	l.mu.RUnlock()
 	for i, p := range parts {
-		if !p.unchecked || p.end <= first || p.start > last {
+		if !due(p) {
 			continue
 		}
-		if !p.matches(s.file) {
-			return t.checkDigest(s, s.file)
+		if !p.matches(file) {
+			return false
 		}
-		t.mu.Lock()
-		if s.current() && i < len(s.segment.parts) {
-			s.segment.parts[i].unchecked = false
+		l.mu.Lock()
+		if at := from + i; s.file == file && at < len(s.parts) && s.parts[at].start == p.start {
+			s.parts[at].unchecked, s.parts[at].comparedAt = false, time.Now()
 		}
-		t.mu.Unlock()
+		l.mu.Unlock()
 	}
-	return nil
+	return current
 }

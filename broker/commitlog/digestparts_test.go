@@ -3,6 +3,8 @@ package commitlog
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"odradek/broker/base/invariant/strict"
 	"odradek/broker/env/memenv"
@@ -56,6 +58,25 @@ func TestOffsetThatMovedWithinAGapIsFoundInAnyPart(t *testing.T) {
 		if err := readOne(l, int64(2*i)); !errors.Is(err, ErrDamaged) {
 			t.Errorf("batch %d: got error %v, want ErrDamaged", i, err)
 		}
+	}
+}
+
+func TestOffsetThatMovesWithinAGapWhileTheLogIsOpenIsNotRead(t *testing.T) {
+	strict.Disable(t)
+	for _, hasParts := range []bool{true, false} { // earlier releases have stored none
+		synctest.Test(t, func(t *testing.T) {
+			disk, size := gappedLog(t)
+			l := openLog(t, disk, DefaultConfig())
+			if !hasParts {
+				l.segments[0].parts = nil
+			}
+			must(t, readOne(l, 400))
+			time.Sleep(freshTime)
+			flipBit(t, disk, 0, 8*200*size+56)
+			if err := readOne(l, 400); !errors.Is(err, ErrDamaged) {
+				t.Errorf("with parts %t: got error %v, want ErrDamaged", hasParts, err)
+			}
+		})
 	}
 }
 

@@ -75,8 +75,8 @@
 // Bytes before the recovery point can still change on the medium. [Log.Scrub] and [Log.Verify] find
 // such damage and record it as ranges, which reads then reject, and [Log.Repair] rewrites a segment
 // with copies that the caller supplies. What Open has trusted is also verified before it is first
-// read (inherited.go), and a read checks the batches that it returns, unless they were just written
-// (readcheck.go).
+// read (inherited.go), and a read or a search by timestamp checks its batches, unless they were just
+// written (readcheck.go).
 //
 // A batch is intact if its CRC is valid, its base offset fits between its neighbours, and its
 // leader epoch matches the epoch history. The CRC covers neither of the last two. Damage counts
@@ -101,8 +101,6 @@
 //
 // Detection has these limits:
 //
-//   - A base offset that changes while the node runs is served until the scrub finds it, if it stays
-//     within a gap of a segment over 256 KiB. Searches by timestamp don't verify batches.
 //   - Two changes after the recovery point of a log that was not closed cleanly are never detected:
 //     of a base offset within a gap that a follower or mirror has copied, and of a leader epoch to
 //     that of a neighbouring batch, except in the last batch (epochnote.go).

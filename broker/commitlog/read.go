@@ -36,8 +36,11 @@ func (l *Log) Read(from int64, limits ReadLimits) (Slice, error) {
 		return Slice{next: from}, err
 	}
 	slice, err := view.read(from, limits)
-	if err == nil && !limits.SkipCheck && view.doubts(from, slice) {
-		err = l.verifyDoubted(&view, from, slice)
+	doubted := false
+	if err == nil && !limits.SkipCheck {
+		doubted, err = l.checkSlice(&view, from, slice)
+	}
+	if doubted {
 		if view.file.release(); err != nil {
 			return Slice{next: from}, err
 		}

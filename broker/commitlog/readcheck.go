@@ -36,20 +36,23 @@ func (f *freshness) covers(position int64, now time.Time) bool {
 	return position >= f[0].position && now.Sub(f[0].at) < freshTime || position >= f[1].position && now.Sub(f[1].at) < freshTime
 }
 
-// doubts reports whether the slice that a read from offset from has found may be damaged.
-func (v *view) doubts(from int64, slice Slice) bool {
-	if v.fresh.covers(slice.position, time.Now()) {
-		return false
+// checkSlice verifies the slice that a read from offset from has found, if it may be damaged. It then
+// returns true, and the read must be repeated to exclude the damage that was recorded.
+func (l *Log) checkSlice(v *view, from int64, slice Slice) (doubted bool, err error) {
+	now := time.Now()
+	if v.fresh.covers(slice.position, now) {
+		return false, nil
 	}
-	if !v.isConsistent(from, slice) {
-		return true
+	if doubted = !v.isConsistent(from, slice); doubted {
+		err = l.Verify(from, slice.length)
 	}
-	if !v.digest.known || v.size > scanWindow || len(v.damage)+len(v.unverified) > 0 {
-		return false
+	// Only the digest shows a change within a gap. A large part that was just compared is in the page
+	// cache, like records that were just written.
+	due := func(p digestPart) bool { return p.end-p.start <= scanWindow || now.Sub(p.comparedAt) >= freshTime }
+	if err == nil && v.digest.known && len(v.damage) == 0 && !l.partsMatch(v.segment, v.file, v.start, slice.end().position-1, due) {
+		return true, l.damage.checkDigestOf(v)
 	}
-	// Only the digest shows a change within a gap. The scrub checks larger segments.
-	found, err := headerDigest(v.file, v.size, func(record.Batch, int64) {})
-	return err != nil || found != v.digest
+	return doubted, err
 }
 
 // isConsistent checks the CRCs of the slice's batches. It also compares the headers that led to the
@@ -93,12 +96,4 @@ func (v *view) isConsistent(from int64, slice Slice) bool {
 			return false
 		}
 	}
-}
-
-// verifyDoubted verifies the batches of a slice that doubts has rejected, and records damage.
-func (l *Log) verifyDoubted(v *view, from int64, slice Slice) error {
-	if err := l.Verify(from, slice.length); err != nil || !v.digest.known || v.size > scanWindow {
-		return err
-	}
-	return l.damage.checkDigestOf(v)
 }

@@ -1,9 +1,13 @@
 package commitlog
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"odradek/broker/base/invariant/strict"
+	"odradek/broker/record"
 )
 
 func TestFreshnessLastsBetweenHalfAndAllOfItsTime(t *testing.T) {
@@ -44,4 +48,22 @@ func TestReadReturnsNoBatchThatWasDamagedWhileTheLogIsOpen(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestSearchByTimestampFailsInsteadOfSkippingADamagedBatch(t *testing.T) {
+	strict.Disable(t) // the assertions read the log
+	synctest.Test(t, func(t *testing.T) {
+		l, disk := newLog(t, nil)
+		for _, timestamp := range []int64{1000, 1001, 2000} {
+			batch := batchAt(t, 0, 0, func(b *record.Builder) { b.Append(record.Record{Timestamp: timestamp}) })
+			_, err := l.Append(l.Admit(batch, OriginClient), 0, 0)
+			must(t, err)
+		}
+		time.Sleep(freshTime)
+		const lastByteOfMaxTimestamp = 42
+		flipBit(t, disk, 0, 8*(int(l.Size())/3+lastByteOfMaxTimestamp))
+		if offset, _, _, err := l.OffsetForTimestamp(1001, l.EndOffset()); !errors.Is(err, ErrDamaged) {
+			t.Errorf("got offset %d and error %v, want ErrDamaged", offset, err)
+		}
+	})
 }

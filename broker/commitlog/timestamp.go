@@ -2,7 +2,6 @@ package commitlog
 
 import (
 	"fmt"
-	"io"
 	"iter"
 	"math"
 
@@ -101,7 +100,7 @@ func (l *Log) findTime(ts, endOffset int64) (timestampMatch, error) {
 		}
 		found := notFound
 		if v.maxTimestamp >= ts || v.maxTimestampUnknown {
-			found, err = v.findTime(ts, from)
+			found, err = l.findTimeIn(&v, ts, from)
 		}
 		v.file.release()
 		if err != nil || found != notFound {
@@ -119,28 +118,54 @@ func (l *segmentList) skipOlder(from, ts int64) int64 {
 	return max(from, l.nextSegment(&l.sealed.latest, from, ^max(ts, record.NoTimestamp)+1).base)
 }
 
-// findTime returns the view's first record at or after offset from whose timestamp is at least ts.
-func (v *view) findTime(ts, from int64) (timestampMatch, error) {
-	scan := searchScanner{scanner: longScanner(v.file, max(v.start, v.timeIndexedBatch(ts, v.nextOffset).position), v.size)}
-	defer scan.release()
-	for {
-		batch, err := scan.header()
-		if err == io.EOF || err == nil && batch.BaseOffset() >= v.bound {
-			return notFound, nil
+// searchStep is the size in bytes of the reads of a search.
+const searchStep = 4 * lookupWindow
+
+// search calls visit with the header of each of the view's batches from offset from on, until it
+// returns true. It reads them as a consumer does, so it fails if it meets damage.
+func (l *Log) search(v *view, from int64, visit func(header record.Batch, scan *searchScanner) (bool, error)) error {
+	for size := searchStep; from < v.nextOffset; size = min(2*size, fullScanBytesMax) {
+		slice, err := l.Read(from, ReadLimits{MaxBytes: size, EndOffset: v.nextOffset, AtLeastOne: true})
+		if err != nil || slice.length == 0 {
+			return err
 		}
-		if err == nil && batch.LastOffset() >= from && mayHold(batch, ts) {
-			if batch, err = scan.load(batch); err == nil {
-				found, findErr := v.timeInBatch(batch, ts, from)
-				if findErr != nil || found != notFound {
-					return found, findErr
-				}
+		scan, done := searchScanner{scanner: longScanner(slice.open, slice.position, slice.end().position)}, false
+		for !done && err == nil && scan.pos < scan.end {
+			var header record.Batch
+			if header, err = scan.header(); err == nil {
+				done, err = visit(header, &scan)
+			}
+			if err == nil {
+				scan.skip(header)
 			}
 		}
+		scan.release()
+		slice.Release()
 		if err != nil {
-			return notFound, fmt.Errorf("segment %d: %w", v.base, err)
+			return fmt.Errorf("segment %d: %w", v.base, err)
 		}
-		scan.skip(batch)
+		if done {
+			break
+		}
+		from = slice.next
 	}
+	return nil
+}
+
+// findTimeIn returns the view's first record at or after offset from whose timestamp is at least ts.
+func (l *Log) findTimeIn(v *view, ts, from int64) (timestampMatch, error) {
+	found := notFound
+	err := l.search(v, max(from, v.timeIndexedBatch(ts, v.nextOffset).offset), func(header record.Batch, scan *searchScanner) (bool, error) {
+		if header.BaseOffset() >= v.bound || !mayHold(header, ts) {
+			return header.BaseOffset() >= v.bound, nil
+		}
+		batch, err := scan.load(header)
+		if err == nil {
+			found, err = v.timeInBatch(batch, ts, from)
+		}
+		return found != notFound, err
+	})
+	return found, err
 }
 
 // mayHold reports whether the batch may have a record whose timestamp is at least ts.
@@ -174,7 +199,7 @@ func (l *Log) greatestTimestamp(endOffset int64) (int64, error) {
 		case v.base >= from && v.maxTimestampOffset < v.bound:
 			greatest = v.maxTimestamp
 		default: // the record with the segment's maximum may be outside the range
-			greatest, err = v.greatestTimestamp(from, greatest)
+			greatest, err = l.greatestTimestampIn(&v, from, greatest)
 		}
 		v.file.release()
 		if err != nil {
@@ -184,32 +209,24 @@ func (l *Log) greatestTimestamp(endOffset int64) (int64, error) {
 	}
 }
 
-func (v *view) greatestTimestamp(from, greatest int64) (int64, error) {
-	position := v.start
-	if at := v.timeIndexedBatch(math.MaxInt64, v.bound); at.offset >= from {
-		position = at.position
-	}
-	scan := searchScanner{scanner: longScanner(v.file, position, v.size)}
-	defer scan.release()
-	for {
-		batch, err := scan.header()
-		if err == io.EOF || err == nil && batch.LastOffset() >= v.bound {
-			return greatest, nil
-		}
-		if err == nil && batch.BaseOffset() < from && batch.LastOffset() >= from {
-			// Part of this batch is before the log's start.
-			if batch, err = scan.load(batch); err == nil {
+func (l *Log) greatestTimestampIn(v *view, from, greatest int64) (int64, error) {
+	err := l.search(v, max(from, v.timeIndexedBatch(math.MaxInt64, v.bound).offset), func(header record.Batch, scan *searchScanner) (bool, error) {
+		switch {
+		case header.LastOffset() >= v.bound:
+			return true, nil
+		case header.BaseOffset() < from: // part of this batch is before the log's start
+			batch, err := scan.load(header)
+			if err == nil {
 				greatest, err = greatestFrom(batch, from, greatest)
 			}
-		} else if err == nil && batch.BaseOffset() >= from && batch.NumRecords() > 0 {
-			latest, _ := batch.LatestTimestamp()
+			return false, err
+		case header.NumRecords() > 0:
+			latest, _ := header.LatestTimestamp()
 			greatest = max(greatest, latest)
 		}
-		if err != nil {
-			return greatest, fmt.Errorf("segment %d: %w", v.base, err)
-		}
-		scan.skip(batch)
-	}
+		return false, nil
+	})
+	return greatest, err
 }
 
 func greatestFrom(batch record.Batch, from, greatest int64) (int64, error) {
