@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,50 +101,59 @@ func (p *pendingProduce) collectParts(ctx context.Context, img *metadata.Image, 
 				topicErr = kerr.UnknownTopicID // the producer looks up the name again
 			}
 		}
-		if errors.Is(topicErr, kerr.UnknownTopicID) {
-			p.preventOvertaking(ctx, kept.Find(img, req.Topics[t].TopicID).DisplacedFrom())
-		}
+		name := p.nameOf(img, &req.Topics[t], topic)
 		held := topicErr == nil && isHeld(img, c, topic.Name)
 		for i := range req.Topics[t].Partitions {
-			at := p.next
+			data := &req.Topics[t].Partitions[i]
+			part := producedPart{request: p, at: p.next, records: data.Records}
 			p.next++
-			partition, err := p.checkPartition(&req.Topics[t].Partitions[i], topic, topicErr)
-			if err != nil {
-				p.done(at, failedAppend(err))
+			if name != "" {
+				part.sequences = replica.SequencesOf(name, data.Partition, data.Records)
+			}
+			var err error
+			if part.partition, err = p.checkPartition(data, topic, topicErr); err != nil {
+				part.done(failedAppend(err))
 				continue
 			}
 			if held {
 				result := failedAppend(kerr.NotEnoughReplicas) // All clients retry this error.
 				result.Reason = "odradek undo holds this topic's producers until it has appended the earlier records."
-				p.done(at, result)
+				part.done(result)
 				continue
 			}
 			if p.h.Schemas != nil {
-				if rejection := p.h.checkSchemas(ctx, img, topic.Name, req.Topics[t].Partitions[i].Records); rejection != nil {
-					p.done(at, *rejection)
+				if rejection := p.h.checkSchemas(ctx, img, topic.Name, data.Records); rejection != nil {
+					part.done(*rejection)
 					continue
 				}
 			}
-			if err := p.h.admitProducer(c, partition, req.Topics[t].Partitions[i].Records); err != nil {
+			if err := p.h.admitProducer(c, part.partition, data.Records); err != nil {
 				// All clients retry this error. librdkafka discards records after THROTTLING_QUOTA_EXCEEDED.
 				result := failedAppend(kerr.NotEnoughReplicas)
 				result.Reason = err.Error()
-				p.done(at, result)
+				part.done(result)
 				continue
 			}
-			parts = append(parts, producedPart{request: p, at: at, partition: partition, records: req.Topics[t].Partitions[i].Records})
+			parts = append(parts, part)
 		}
 	}
 	return parts
 }
 
-// preventOvertaking treats a request for a displaced topic like one that the hold on its former name has
-// rejected. The restored topic accepts any sequence number at first, so the producer's next request could
-// otherwise succeed before the retry of this one, which would then fail permanently. name may be empty.
-func (p *pendingProduce) preventOvertaking(ctx context.Context, name string) {
-	if name != "" && p.h.authorize(p.call, OpWrite, ResourceTopic, name, acl.Told) {
-		p.h.undos.observe(ctx, p.call, p.req.Acks, name, true, true)
+// nameOf returns the name by which the producer knows a topic of its request, or "". topic is nil if it
+// does not exist. The producer still uses the former name of a topic that was deleted or displaced.
+func (p *pendingProduce) nameOf(img *metadata.Image, requested *kmsg.ProduceRequestTopic, topic *metadata.Topic) string {
+	if p.call.Version < 13 {
+		return requested.Topic
 	}
+	if topic != nil && !kept.IsDisplaced(img, topic) {
+		return topic.Name
+	}
+	former := kept.Find(img, requested.TopicID)
+	if name := cmp.Or(former.DisplacedFrom(), former.Name()); name != "" && p.h.authorize(p.call, OpWrite, ResourceTopic, name, acl.Told) {
+		return name
+	}
+	return ""
 }
 
 // checkProduce returns the error that rejects the whole request, if any.

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,29 +47,16 @@ func (h *Handler) AddUsage(u *budget.Usage) {
 	u[budget.FetchSessions].Add(h.sessions.partitions, 0)
 }
 
-var errFollowsRejection = errors.New("the producer's first batch has exceeded the node's memory budget")
-
 // admitProducer admits the first batch of an idempotent producer in a partition. A transactional one
 // was admitted with its ID, and its markers would create the state anyway.
-//
-// A log accepts any sequence number from an unknown producer. The batches in flight behind a rejected
-// one must therefore be rejected too, or they would overtake its retry.
 func (h *Handler) admitProducer(c call, partition Partition, batch record.Batch) error {
-	conn, first := c.peer.Admission, batch.BaseSequence() == 0
-	if conn == nil || !first && !conn.FollowsRejection(time.Now) || batch.ProducerID() < 0 || batch.IsTransactional() {
+	if c.peer.Admission == nil || batch.BaseSequence() != 0 || batch.ProducerID() < 0 || batch.IsTransactional() {
 		return nil
 	}
 	if log, ok := partition.(interface{ IsNewProducer(int64) bool }); !ok || !log.IsNewProducer(batch.ProducerID()) {
 		return nil
 	}
-	if !first {
-		return errFollowsRejection
-	}
-	err := h.admit(c, budget.Usage{budget.Producers: {Count: 1}})
-	if err != nil {
-		conn.RejectProducer(time.Now())
-	}
-	return err
+	return h.admit(c, budget.Usage{budget.Producers: {Count: 1}})
 }
 
 // admitFetchSession turns a consumer's request for a new session into one without a session, if the

@@ -47,6 +47,8 @@ func (f fakeReplicas) Dirs() []replica.DirState { return nil }
 
 func (f fakeReplicas) Move(string, int32, string) error { return nil }
 
+func (f fakeReplicas) NoteRejection(replica.SequenceRange) {}
+
 func (f fakeReplicas) Partition(id metadata.UUID, index int32) (Partition, error) {
 	if p := f[id][index]; p != nil {
 		return p, nil

@@ -47,6 +47,7 @@ type Replicas interface {
 	Partition(topicID metadata.UUID, index int32) (Partition, error)
 	Dirs() []replica.DirState
 	Move(topic string, index int32, dir string) error
+	NoteRejection(replica.SequenceRange)
 }
 
 // Partition is the part of *replica.Partition that handlers use; see there for the methods.

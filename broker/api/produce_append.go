@@ -1,22 +1,31 @@
 package api
 
-import "odradek/broker/replica"
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"odradek/broker/replica"
+)
 
 // coalescedPartsMax limits how many produce requests are handled together. No further request is taken
 // from the connection once this many producedParts have been collected.
 const coalescedPartsMax = 1024
 
-// producedPart holds one request's records for one partition. The records have passed the checks
-// that do not need the log.
+// producedPart holds one request's records for one partition.
 type producedPart struct {
 	request   *pendingProduce
 	at        int // position in the request
 	partition Partition
 	records   []byte
+	sequences replica.SequenceRange
 	next      *producedPart // the next part of the same partition, if they are appended together
 }
 
-func (part *producedPart) done(result replica.AppendResult) { part.request.done(part.at, result) }
+func (part *producedPart) done(result replica.AppendResult) {
+	if result.Err != nil && kerr.IsRetriable(result.Err) {
+		part.request.h.Replicas.NoteRejection(part.sequences)
+	}
+	part.request.done(part.at, result)
+}
 
 func (part *producedPart) appendRequest() replica.AppendRequest {
 	return replica.AppendRequest{Batches: part.records, Acks: part.request.req.Acks, Done: part.done}

@@ -24,6 +24,8 @@ func (m managerAdapter) Move(topic string, index int32, dir string) error {
 	return m.manager.MoveReplica(topic, index, dir)
 }
 
+func (m managerAdapter) NoteRejection(batch replica.SequenceRange) { m.manager.NoteRejection(batch) }
+
 // partitionAdapter adapts a *replica.Partition to the Partition interface. It is a single pointer,
 // so converting it to an interface does not allocate.
 type partitionAdapter struct{ *replica.Partition }

@@ -99,6 +99,10 @@ type Options struct {
 	// ResumedEpoch, if positive, is the first leader epoch after a time in which the producers may have
 	// written to another log. A producer whose last batch is older may continue with any sequence number.
 	ResumedEpoch int32
+	// Overtakes, if set, reports whether a batch may have been sent behind one that its producer is
+	// about to retry. It is called with locks held, for a batch whose sequence number the log can't
+	// check. continued is set for a log with Recreated or ResumedEpoch.
+	Overtakes func(batch record.Batch, continued bool) bool
 	// SetAside, if set, may move segment files out of the log before Open deletes them because they
 	// follow a hole that a power loss can explain. They have intact records in [start, end).
 	SetAside func(files []string, start, end int64) error

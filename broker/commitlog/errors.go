@@ -21,6 +21,8 @@ var (
 	// ErrOutOfOrderSequence means that an idempotent producer's batch does not follow its previous
 	// one.
 	ErrOutOfOrderSequence = errors.New("out of order sequence number")
+	// ErrOvertakes means that the producer may have to retry an earlier batch first; see Options.Overtakes.
+	ErrOvertakes = errors.New("the producer's previous batch may have failed, so it must retry in order")
 	// ErrInvalidProducerEpoch means that the producer's epoch is older than one already seen.
 	ErrInvalidProducerEpoch = errors.New("invalid producer epoch")
 	// ErrInvalidTxnState means that a producer wrote outside its open transaction.

@@ -68,7 +68,7 @@ func (o *opener) run(disk env.Disk, dir string, cfg Config, opts Options) (*Log,
 	l := &Log{onReadError: opts.OnReadError, lightsLeft: rand.IntN(lightsPerFull + 1)}
 	l.directory = directory{disk: disk, dir: dir, logger: opts.Logger, files: opts.Files, background: opts.Background}
 	l.damage = damageTracker{segmentList: &l.segmentList, onDamage: opts.OnDamage}
-	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState(), recreated: opts.Recreated, resumedEpoch: opts.ResumedEpoch}
+	l.producers = producerStore{segmentList: &l.segmentList, damage: &l.damage, audit: &l.audit, producerState: newProducerState(), recreated: opts.Recreated, resumedEpoch: opts.ResumedEpoch, overtakes: opts.Overtakes}
 	l.syncer = syncer{
 		segmentList: &l.segmentList, producers: &l.producers, audit: &l.audit,
 		spawn: opts.Go, prerequisiteFile: opts.Beside, owner: opts.Owner, syncParent: opts.SyncParent, recovery: nothingTrusted,

@@ -7,6 +7,7 @@ import (
 
 	"odradek/broker/env"
 	"odradek/broker/env/buggify"
+	"odradek/broker/record"
 )
 
 // The producer state at any offset is restored from the newest snapshot before it and a replay of
@@ -30,11 +31,12 @@ type producerStore struct {
 	audit  *audit
 
 	producerState
-	snapshots    []int64                // their offsets, sorted; changed under syncLock
-	verifying    map[int64]verification // by producer id
-	guards       Guard                  // the last Guard that BeginVerification issued
-	recreated    bool                   // see Options.Recreated
-	resumedEpoch int32                  // see Options.ResumedEpoch
+	snapshots    []int64                       // their offsets, sorted; changed under syncLock
+	verifying    map[int64]verification        // by producer id
+	guards       Guard                         // the last Guard that BeginVerification issued
+	recreated    bool                          // see Options.Recreated
+	overtakes    func(record.Batch, bool) bool // see Options.Overtakes
+	resumedEpoch int32                         // see Options.ResumedEpoch
 }
 
 // smallSnapshotBytes is the size up to which every segment gets a snapshot: about 100 producers.

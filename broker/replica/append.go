@@ -177,7 +177,7 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 // appendError returns the Kafka error for batches that the log rejected with err. p.mu is held.
 func (p *Partition) appendError(a *PendingAppend, err error) *kerr.Error {
 	a.result.InvalidRecords, _ = errors.AsType[*commitlog.InvalidRecordsError](err)
-	if errors.Is(err, record.ErrInvalid) || errors.Is(err, record.ErrTooLarge) {
+	if errors.Is(err, record.ErrInvalid) || errors.Is(err, record.ErrTooLarge) || errors.Is(err, commitlog.ErrOvertakes) {
 		a.result.Reason = err.Error()
 	}
 	kafkaErr, fatal := toKafkaError(err)

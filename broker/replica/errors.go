@@ -26,6 +26,7 @@ var kafkaErrors = []struct {
 	{commitlog.ErrRecordListTooLarge, kerr.RecordListTooLarge},
 	{commitlog.ErrInvalidTimestamp, kerr.InvalidTimestamp},
 	{commitlog.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
+	{commitlog.ErrOvertakes, kerr.NotEnoughReplicas}, // All clients retry this error.
 	{commitlog.ErrInvalidProducerEpoch, kerr.InvalidProducerEpoch},
 	{commitlog.ErrInvalidTxnState, kerr.InvalidTxnState},
 	{commitlog.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced},

@@ -157,6 +157,7 @@ type Manager struct {
 	leaderless *leaderless
 	led        ledIndex
 	deleted    deletedTopics
+	rejections rejections
 	kept       keptLogs
 	// unscannedImages counts the images since verifyImage last compared one. Only Apply uses it.
 	unscannedImages int

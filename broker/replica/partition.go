@@ -139,7 +139,7 @@ func (p *Partition) start(recovered bool) {
 func (p *Partition) logOptions() commitlog.Options {
 	m := p.manager
 	return commitlog.Options{Owner: LogOwner(p.topicID, p.index), Logger: m.cfg.Logger, OnReadError: p.onReadError, OnDamage: p.repairer.onDamage, Files: m.cfg.OpenFiles, Recreated: p.recreated,
-		ResumedEpoch: p.resumedEpoch(), Background: p.dataDir.background}
+		ResumedEpoch: p.resumedEpoch(), Overtakes: p.overtakes, Background: p.dataDir.background}
 }
 
 // onReadError is the log's callback for a slice that can't be read. It handles the error in the

@@ -8,25 +8,24 @@ import (
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/metadata"
-	"odradek/broker/record"
 )
 
 func TestProducerContinuesItsSequenceOnlyInARecreatedTopic(t *testing.T) {
 	testCluster(t, 1, func(c *cluster) {
-		createAndContinue := func(id metadata.UUID) *appendOutcome {
-			c.create(id, 1)
+		batch := batchWithSequence(t, 5)
+		send := func(id metadata.UUID) *appendOutcome {
 			p, err := c.nodes[1].manager.Partition(id, 0)
 			testutil.Must(t, err)
-			b := record.NewBuilder()
-			b.ProducerID, b.ProducerEpoch, b.BaseSequence = 7, 0, 5
-			b.Append(record.Record{Timestamp: time.Now().UnixMilli()})
-			built, err := b.Build()
-			testutil.Must(t, err)
-			return c.await(func(done func(AppendResult)) *PendingAppend { return produce(p, built, 1, done) })
+			return c.await(func(done func(AppendResult)) *PendingAppend { return produce(p, batch, 1, done) })
 		}
-		createAndContinue(topicID).want(t, kerr.OutOfOrderSequenceNumber)
+		c.create(topicID, 1)
+		send(topicID).want(t, kerr.OutOfOrderSequenceNumber)
 		c.delete(topicID)
-		createAndContinue(metadata.UUID{9}).want(t, nil)
+		newer := metadata.UUID{9}
+		c.create(newer, 1)
+		send(newer).want(t, kerr.NotEnoughReplicas)
+		c.nodes[1].manager.NoteRejection(SequencesOf("t", 0, batch))
+		send(newer).want(t, nil)
 	})
 }
 

@@ -15,10 +15,10 @@ func (c *conn) chargeConnection(header wire.Header, frame []byte) (err error) {
 		return nil
 	}
 	peer := *c.peer
-	peer.Admission = new(budget.Connection)
+	peer.Admission = new(budget.Charge)
 	if !c.isFromNode(frame) {
 		client := budget.Client{User: peer.Principal.Name, ID: header.ClientID, Host: peer.Host}
-		if peer.Admission.Charge, err = table.Admit(budget.Connections, client, budget.Amount{Count: 1}, time.Now()); err != nil {
+		if *peer.Admission, err = table.Admit(budget.Connections, client, budget.Amount{Count: 1}, time.Now()); err != nil {
 			return err
 		}
 	}
@@ -30,7 +30,7 @@ func (c *conn) chargeConnection(header wire.Header, frame []byte) (err error) {
 // refundConnection reverses chargeConnection, after the connection has closed.
 func (c *conn) refundConnection() {
 	if c.peer.Admission != nil {
-		c.peer.Admission.Charge.Refund()
+		c.peer.Admission.Refund()
 		c.server.charged.Add(-1)
 	}
 }

@@ -52,7 +52,7 @@ type Peer struct {
 	// LoginPending reports that the listener uses SASL and the client has not authenticated yet.
 	LoginPending bool
 	// Admission is nil before the login and without Config.State. Only Handler.Handle may use it.
-	Admission *budget.Connection
+	Admission *budget.Charge
 }
 
 func hostOf(addr net.Addr) netip.Addr {

@@ -51,8 +51,6 @@ var (
 	BudgetRefill = limit("budget-refill", 6*time.Hour, 30*time.Second)
 	// ThrottleReported is how long after a rejection an account is reported as throttled.
 	ThrottleReported = limit("throttle-report", time.Minute, 5*time.Second)
-	// PipelineMax exceeds the time that a node takes to read the requests that a client has in flight.
-	PipelineMax = limit("rejected-pipeline", time.Minute, 15*time.Second)
 	// WarningInterval is the time between two warnings about a lasting problem.
 	WarningInterval = limit("warning-interval", time.Minute, 5*time.Second)
 	// NoticePauseMax limits the growing time between two log messages about the same wait.
@@ -81,6 +79,8 @@ var (
 	HistoryBytesMax = limit("history-size", 2<<20, 2<<10)
 	// KeptPartitionsMax limits the metadata of deleted topics. Beyond it, the oldest expire early.
 	KeptPartitionsMax = limit("kept-partitions", 100_000, 3)
+	// RejectedBatchesMax is the size of one generation of the producers' batches that await a retry.
+	RejectedBatchesMax = limit("rejected-batches", 65536, 64)
 	// DeletedNamesMax is the size of one generation of the names of recently deleted topics.
 	DeletedNamesMax = limit("deleted-topic-names", 1024, 1)
 	// BranchesMax limits the number of history branches that a metadata image lists. Each controller
