@@ -200,7 +200,7 @@ func (r *run) move(ctx context.Context, admin *kadm.Client) error {
 		return err
 	}
 	for {
-		inProgress, err := admin.ListPartitionReassignments(ctx, nil)
+		inProgress, err := admin.ListPartitionReassignments(ctx, metadata.Topics.TopicsSet()) // kadm lists nothing for nil
 		if err == nil && len(inProgress) == 0 {
 			return nil
 		}

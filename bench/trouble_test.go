@@ -8,8 +8,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"odradek/broker/base/testutil"
+	"odradek/broker/brokertest"
 	"odradek/chaos/proc"
 )
 
@@ -141,4 +148,23 @@ func TestControl(t *testing.T) {
 	if want := "status\nstart 2\nstart 3\ndisk 2 {\"factor\":50}\n"; err != nil || string(asked) != want {
 		t.Errorf("the command was called with %q (error %v), want %q", asked, err, want)
 	}
+}
+
+func TestMoveWaitsForItsReassignments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Topic("t", 1))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+		testutil.Must(t, err)
+		defer client.Close()
+		const polls = 3
+		moving := c.Inject(brokertest.Fault{Key: kmsg.ListPartitionReassignments, Times: polls, Respond: func(kmsg.Request) kmsg.Response {
+			response := kmsg.NewPtrListPartitionReassignmentsResponse()
+			response.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{{Topic: "t", Partitions: make([]kmsg.ListPartitionReassignmentsResponseTopicPartition, 1)}}
+			return response
+		}})
+		testutil.Must(t, (&run{topics: []string{"t"}}).move(t.Context(), kadm.NewClient(client)))
+		if moving.Hits() != polls {
+			t.Errorf("the move ended after %d responses with a reassignment, want %d", moving.Hits(), polls)
+		}
+	})
 }
