@@ -64,6 +64,18 @@ func TestUndoCommand(t *testing.T) {
 	}
 }
 
+func TestUndoOfOffsetsNeedsTheLogStart(t *testing.T) {
+	c := brokertest.Start(t, brokertest.Topic("t", 1))
+	runSteps(t, c, []step{
+		{line: "produce --topic t", input: numberedLines(0, 3)},
+		{line: "group --reset-offsets --group g --topic t --to-earliest --execute"},
+		{line: "group --reset-offsets --group g --topic t --to-latest --execute"},
+		{line: "changes --group g", want: "t-0: 0 -> 3"},
+	})
+	c.Inject(brokertest.Fault{Key: kmsg.ListOffsets, Error: kerr.UnknownServerError})
+	runSteps(t, c, []step{{line: "undo --group g --execute", want: "whether t-0 still has offset 0", fails: true}})
+}
+
 func TestProtectionAndWarningsOfLoss(t *testing.T) {
 	c := brokertest.Start(t, brokertest.Topic("t", 1, "deletion.protection.enable=true"))
 	deletion := "delete-records --offset-json-file " + writeTemp(t, `{"partitions": [{"topic": "t", "partition": 0, "offset": 3}]}`)

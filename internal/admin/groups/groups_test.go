@@ -208,3 +208,17 @@ func TestDescribeFindsClassicGroupWithoutConsumerProtocol(t *testing.T) {
 		}
 	})
 }
+
+func TestBlockagesNameANodeThatDoesNotRespond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.Start(t, brokertest.InMemory(), brokertest.Topic("t", 1))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.Dialer(c.Dial))
+		testutil.Must(t, err)
+		defer client.Close()
+		c.Inject(brokertest.Fault{Key: kmsg.DescribeLogDirs, Delay: 2 * adviceTimeout})
+		got := Blockages(t.Context(), client, Group{Group: "g", Type: Share}, []Row{{Topic: "t", Lag: 1}})
+		if want := "node 1 has not reported"; len(got) != 1 || !strings.HasPrefix(got[0], want) {
+			t.Errorf("got the reasons %q, want one that starts with %q", got, want)
+		}
+	})
+}

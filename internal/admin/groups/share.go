@@ -139,7 +139,8 @@ func (g Group) RedeliveryWarnings(committed, next kadm.Offsets) (warnings []stri
 }
 
 // Blockages explains why the leaders can't write the dead letters of a share group. Only a user who
-// may describe the cluster gets any, and only from the leaders that respond.
+// may describe the cluster gets any. A node that does not respond gets a line too, because it may
+// lead a blocked partition.
 func Blockages(ctx context.Context, client *kgo.Client, g Group, rows []Row) (reasons []string) {
 	var waiting kadm.TopicsSet
 	for _, row := range rows {
@@ -158,6 +159,11 @@ func Blockages(ctx context.Context, client *kgo.Client, g Group, rows []Row) (re
 	defer cancel()
 	for _, shard := range client.RequestSharded(ctx, req) {
 		if shard.Err != nil {
+			node := "a node"
+			if shard.Meta.NodeID >= 0 {
+				node = fmt.Sprint("node ", shard.Meta.NodeID)
+			}
+			reasons = append(reasons, fmt.Sprintf("%s has not reported whether its partitions are blocked: %v", node, shard.Err))
 			continue
 		}
 		for _, dir := range shard.Resp.(*kmsg.DescribeLogDirsResponse).Dirs {
@@ -170,7 +176,7 @@ func Blockages(ctx context.Context, client *kgo.Client, g Group, rows []Row) (re
 		}
 	}
 	slices.Sort(reasons)
-	return reasons
+	return slices.Compact(reasons)
 }
 
 // adviceTimeout limits queries that only add an explanation or a warning.

@@ -20,8 +20,10 @@ type PartitionSize struct {
 }
 
 // PartitionSizes returns sizes by topic and partition, for the given topics or for all if topics is
-// nil. It returns nil if the user lacks permission or no node responds.
-func PartitionSizes(ctx context.Context, client *kgo.Client, topics kadm.TopicsSet) (sizes map[string]map[int32]PartitionSize) {
+// nil. Any replica can report a partition. If none does, because their nodes or directories fail or
+// the user lacks permission, the partition has no entry: its size is unknown, not 0.
+func PartitionSizes(ctx context.Context, client *kgo.Client, topics kadm.TopicsSet) map[string]map[int32]PartitionSize {
+	sizes := map[string]map[int32]PartitionSize{}
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	for _, topic := range topics.Sorted() {
 		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic.Topic, Partitions: topic.Partitions})
@@ -33,9 +35,6 @@ func PartitionSizes(ctx context.Context, client *kgo.Client, topics kadm.TopicsS
 		for _, dir := range shard.Resp.(*kmsg.DescribeLogDirsResponse).Dirs {
 			if dir.ErrorCode != 0 {
 				continue
-			}
-			if sizes == nil {
-				sizes = map[string]map[int32]PartitionSize{}
 			}
 			for _, topic := range dir.Topics {
 				if sizes[topic.Topic] == nil {

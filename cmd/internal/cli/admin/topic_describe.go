@@ -46,6 +46,7 @@ type describedPartition struct {
 	// These are set only for a tiered partition, and only if they are known. LocalStartOffset is the
 	// first offset on the leader's disk.
 	TieredBytes, LocalStartOffset *int64 `json:",omitempty"`
+	sizeUnknown                   bool   // the partition is tiered, and no replica has reported its size
 }
 
 // replicationFactor leaves out replicas that a reassignment adds.
@@ -105,6 +106,8 @@ func (p describedPartition) line() string {
 	}
 	if p.TieredBytes != nil {
 		line += fmt.Sprintf("\tTieredBytes: %d", *p.TieredBytes)
+	} else if p.sizeUnknown {
+		line += "\tTieredBytes: N/A"
 	}
 	if p.LocalStartOffset != nil {
 		line += fmt.Sprintf("\tLocalStartOffset: %d", *p.LocalStartOffset)
@@ -176,7 +179,8 @@ func addTiers(ctx context.Context, client *kgo.Client, topics []describedTopic) 
 	sizes := operate.PartitionSizes(ctx, client, tiered)
 	for _, t := range topics {
 		for index, p := range t.Partitions {
-			p.TieredBytes = sizes[t.Topic][index].Tiered
+			size, known := sizes[t.Topic][index]
+			p.TieredBytes, p.sizeUnknown = size.Tiered, !known && tiered.Lookup(t.Topic, index)
 			if start, ok := starts.Lookup(t.Topic, index); ok && start.Err == nil {
 				p.LocalStartOffset = &start.Offset
 			}

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/testutil"
 	"odradek/broker/brokertest"
@@ -33,4 +35,11 @@ func TestDescribeShowsTiersOnlyForTieredTopics(t *testing.T) {
 		}
 		return nil
 	})
+
+	cluster.Inject(brokertest.Fault{Key: kmsg.DescribeLogDirs, Error: kerr.KafkaStorageError})
+	var out strings.Builder
+	testutil.Must(t, topicOptions{pageSize: 10}.show(t.Context(), client, found, &out))
+	if got := out.String(); strings.Count(got, "TieredBytes: N/A") != 1 {
+		t.Errorf("got %q, want an unknown size for the tiered partition", got)
+	}
 }

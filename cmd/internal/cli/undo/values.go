@@ -72,7 +72,11 @@ func (u *undoer) planOffsets(ctx context.Context, c changes.Change) error {
 	u.actions = slices.Insert(u.actions, 0, func(ctx context.Context) error { return groups.Commit(ctx, u.client, g, commit) })
 	starts, err := kadm.NewClient(u.client).ListStartOffsets(ctx, commit.TopicsSet().Topics()...)
 	for _, o := range commit.Sorted() {
-		if start, _ := starts.Lookup(o.Topic, o.Partition); 0 <= o.At && o.At < start.Offset {
+		switch start, listed := starts.Lookup(o.Topic, o.Partition); {
+		case o.At < 0:
+		case !listed || start.Err != nil:
+			return fmt.Errorf("check whether %s-%d still has offset %d: %w", o.Topic, o.Partition, o.At, cmp.Or[error](start.Err, err, kerr.UnknownTopicOrPartition))
+		case o.At < start.Offset:
 			addf(&u.Notes, "The records of %s-%d before offset %d are deleted and do not return. Consumers will follow their auto.offset.reset.", o.Topic, o.Partition, start.Offset)
 		}
 	}
