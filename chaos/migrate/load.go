@@ -206,6 +206,9 @@ func (o *operator) moveGroup(ctx context.Context, r *rand.Rand, topic string, in
 	if _, exists := (*o.known.Load())[topic]; !exists {
 		return nil
 	}
+	if err := o.noteEarlier(ctx, group, topic, index); err != nil {
+		return err
+	}
 	if group == shareGroup.Group {
 		return o.moveShareGroup(ctx, kadm.Offset{Topic: topic, Partition: index, At: at}, rewind && at%3 == 0)
 	}
@@ -222,6 +225,27 @@ func (o *operator) moveGroup(ctx context.Context, r *rand.Rand, topic string, in
 		}
 		return err
 	})
+}
+
+// position identifies a group's offset in a partition.
+type position struct {
+	group, topic string
+	index        int32
+}
+
+// noteEarlier adds a group's offset to o.earlier before it is changed during a switch. A missing
+// offset counts as 0.
+func (o *operator) noteEarlier(ctx context.Context, group, topic string, index int32) error {
+	if !o.switching.Load() {
+		return nil
+	}
+	committed, err := o.source.positions(ctx, group)
+	at, _ := committed.Lookup(topic, index)
+	key := position{group, topic, index}
+	if lowest, known := o.earlier[key]; !known || at.At < lowest {
+		o.earlier[key] = max(at.At, 0)
+	}
+	return err
 }
 
 func (o *operator) deletePosition(ctx context.Context, group, topic string, index int32) error {

@@ -67,7 +67,7 @@ func (c *cluster) read(ctx context.Context, topics map[string]*Topic) error {
 		}
 	}
 	return eachPartition(topics, func(topic string, index int32, p *Partition) error {
-		p.Positions = map[string]int64{}
+		p.Positions, p.Earlier = map[string]int64{}, map[string]int64{}
 		for group, committed := range positions {
 			if at, ok := committed.Lookup(topic, index); ok && at.At >= 0 {
 				if p.Positions[group] = at.At; group == shareGroup.Group {
@@ -176,6 +176,11 @@ func (o *operator) observeSwitched(ctx context.Context, report Report) (err erro
 	}
 	if err := errors.Join(o.source.read(ctx, report.Source), o.target.read(ctx, report.Target)); err != nil {
 		return err
+	}
+	for at, offset := range o.earlier {
+		if topic := report.Source[at.topic]; topic != nil && int(at.index) < len(topic.Partitions) {
+			topic.Partitions[at.index].Earlier[at.group] = offset
+		}
 	}
 	if report.GroupSettings, err = o.target.groupSettings(ctx); err != nil {
 		return err

@@ -63,6 +63,7 @@ type operator struct {
 	created      int  // number of topics created
 	topicChanges int  // since the move started its first switch
 	gaps         []gap
+	earlier      map[position]int64 // see Partition.Earlier
 }
 
 // Run performs a migration. It fails if ctx is done before the migration is complete.
@@ -126,7 +127,7 @@ func (o *operator) move(ctx context.Context, number int, move chaos.Move) error 
 	if err := o.refresh(ctx); err != nil {
 		return err
 	}
-	o.gaps, o.frozen, o.topicChanges = nil, false, 0
+	o.gaps, o.earlier, o.frozen, o.topicChanges = nil, map[position]int64{}, false, 0
 	o.switching.Store(false)
 	random := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(o.seed, uint64(number)<<8+stream)) }
 	loadCtx, stopLoad := context.WithCancel(ctx)

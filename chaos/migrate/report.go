@@ -54,6 +54,9 @@ type Partition struct {
 	Records []Record `json:"records,omitempty"` // committed records only
 	// Positions are the committed offsets by group.
 	Positions map[string]int64 `json:"positions,omitempty"`
+	// Earlier holds the lowest offset that a group had since the move's first switch, for the groups
+	// whose position was changed in that time. A switch does not copy commits that follow its fence.
+	Earlier map[string]int64 `json:"earlier,omitempty"`
 	// Finished are the records after the share group's position that it has finished.
 	Finished finished.Ranges `json:"finished,omitempty"`
 	// ReadError and WriteError are set if the client was rejected.

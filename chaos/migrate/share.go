@@ -12,7 +12,10 @@ import (
 	"odradek/internal/admin/groups"
 )
 
-var shareGroup = groups.Group{Group: chaos.MigratedPrefix + "workers", Type: groups.Share}
+// ShareGroup is the name of the migration's share group.
+const ShareGroup = chaos.MigratedPrefix + "workers"
+
+var shareGroup = groups.Group{Group: ShareGroup, Type: groups.Share}
 
 func (o *operator) createShareGroup(ctx context.Context) error {
 	err := persist(ctx, func(ctx context.Context) error {

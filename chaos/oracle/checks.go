@@ -366,7 +366,7 @@ func switchChecks() []Check {
 		{"switch-loses-setting", migrates,
 			"The switch succeeded, but a setting that can delete or reject records differs."},
 		{"switch-loses-position", migrates,
-			"The switch succeeded, but a group would skip or repeat records at the target."},
+			"The switch succeeded, but a group would skip records at the target, or repeat any that it had committed before the first attempt."},
 		{"gap-unreported", migrates,
 			"The switch succeeded without --accept-gaps, although records were deleted before they were copied."},
 		{"both-writable", migrates,

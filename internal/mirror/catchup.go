@@ -93,7 +93,7 @@ func (l *Link) catchUp(ctx context.Context) error {
 			}
 		}
 	}
-	deniedSince := map[follow.Partition]time.Time{}
+	deniedSince, endsInGap := map[follow.Partition]time.Time{}, false
 	for len(ends) > 0 {
 		for _, s := range l.Status() {
 			if since, known := deniedSince[s.Partition]; !isDenial(s.Err) {
@@ -104,10 +104,12 @@ func (l *Link) catchUp(ctx context.Context) error {
 				s.Stopped = true
 			}
 			end, waiting := ends[s.Partition]
-			if waiting && s.End < end && s.Stopped {
+			copied := s.End+s.Skipped >= end
+			endsInGap = endsInGap || s.Skipped > 0
+			if waiting && !copied && s.Stopped {
 				failures = append(failures, fmt.Errorf("%s: %w", s.Partition, s.Err))
 			}
-			if s.End >= end || s.Stopped {
+			if copied || s.Stopped {
 				delete(ends, s.Partition)
 			}
 		}
@@ -120,7 +122,11 @@ func (l *Link) catchUp(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if err := l.awaitSync(ctx); err != nil {
+	err = l.awaitDeletions(ctx)
+	if err == nil && endsInGap {
+		err = l.awaitSync(ctx) // Positions can pass a gap only after the log has.
+	}
+	if err != nil {
 		return err
 	}
 	skipped := l.Skipped()

@@ -23,8 +23,8 @@
 // states the expected log end offset, so neither a retry nor an election can duplicate or skip a
 // record. Replication, transactions and recovery work as for any topic, because their state is
 // derived from the batches. The source's producer IDs are remapped, because the target assigns the
-// same IDs to its own producers. The log start offset follows the source's, so retention does not
-// apply, but compaction does.
+// same IDs to its own producers. The log start offset follows the source's once no group needs the
+// records (groups_input.go), so retention does not apply, but compaction does.
 //
 // Other targets store the positions in the topic odradek-mirror-NAME. The mirror lowers its
 // segment.bytes to 16 MiB if permitted, so that it is compacted early. Positions that release 0.2.0

@@ -76,6 +76,16 @@ type groupView struct {
 	running        []string                   // the groups that have members at the source
 }
 
+// transientFailure returns the error of a group whose positions another attempt may read, or nil.
+func (v groupView) transientFailure() error {
+	for _, group := range slices.Sorted(maps.Keys(v.failed)) {
+		if !isPermanent(v.failed[group]) {
+			return fmt.Errorf("group %s: %w", group, v.failed[group])
+		}
+	}
+	return nil
+}
+
 // readPositions fetches the committed offsets of the selected groups in the given topics from both
 // clusters, and compares them.
 func (l *Link) readPositions(ctx context.Context, topics []string, translate translator) (v groupView, err error) {
@@ -106,18 +116,11 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 	theirs, ours := groups.Positions(ctx, l.sourceClient, typed), groups.Positions(ctx, l.targetClient, typed)
 	stall.Progress(ctx)
 	positions, failed := map[string][]groupPosition{}, map[string]error{}
-	stopped, starts := l.stopped.Load(), l.logStarts()
-	if stopped != nil {
-		if err := stopped.commits.update(ctx); err != nil {
-			return v, err
-		}
-	}
 	var running []string
 	for _, name := range names {
 		if listed[name].HasMembers() {
 			running = append(running, name)
 		}
-		isLimited := stopped != nil && stopped.limits(listed[name])
 		if err := theirs[name].Err; err != nil && !errors.Is(err, kerr.GroupIDNotFound) && listed[name].Group != "" {
 			failed[name] = fmt.Errorf("source: %w", err)
 		}
@@ -135,25 +138,25 @@ func (l *Link) readPositions(ctx context.Context, topics []string, translate tra
 			if found {
 				p.got = has.At
 			}
-			if isLimited {
-				p.theirs = stopped.positions.limit(p, starts)
-			}
-			l.aim(&p, p.theirs, translate)
+			l.aim(&p, translate)
 			positions[name] = append(positions[name], p)
 		}
+	}
+	if err := l.limitToFence(ctx, positions, translate); err != nil {
+		return v, err
 	}
 	v = groupView{positions: positions, deleted: map[string][]deletedPosition{}, failed: failed, groups: byName, source: theirs, target: ours, running: running}
 	return v, errors.Join(ctx.Err(), l.markConsumed(ctx, positions), l.findDeleted(ctx, &v, selected, copied, theirs, ours))
 }
 
-// aim sets the position that the target should have, from one in the source's log.
-func (l *Link) aim(p *groupPosition, source kadm.Offset, translate translator) {
-	p.want, p.metadata = -1, source.Metadata
-	if offset, ok := translate(p.Partition, source.At); ok {
+// aim sets the position that the target should have, from p.theirs.
+func (l *Link) aim(p *groupPosition, translate translator) {
+	p.want, p.metadata = -1, p.theirs.Metadata
+	if offset, ok := translate(p.Partition, p.theirs.At); ok {
 		p.want = offset
 	}
 	if p.share {
-		l.compareFinished(p, source, translate)
+		l.compareFinished(p, p.theirs, translate)
 	}
 }
 
@@ -198,6 +201,7 @@ func (l *Link) markConsumed(ctx context.Context, positions map[string][]groupPos
 // same name. Groups with members on the target keep their positions. It never rewinds an offset
 // that a consumer committed there. failures has an error for each group that failed permanently.
 func (l *Link) syncGroups(ctx context.Context, round topicRound) (failures []error, err error) {
+	starts := l.logStarts()
 	v, err := l.readPositions(ctx, l.Topics(), l.copier.Translate)
 	if err != nil {
 		return nil, err
@@ -236,12 +240,17 @@ func (l *Link) syncGroups(ctx context.Context, round topicRound) (failures []err
 	if err := l.saveState(ctx, state); err != nil {
 		return nil, err
 	}
+	commitErrs := map[string]error{}
 	for _, group := range slices.Sorted(maps.Keys(commits)) {
-		switch err := groups.Commit(ctx, l.targetClient, v.groups[group], commits[group]); {
-		case ctx.Err() != nil:
+		commitErrs[group] = groups.Commit(ctx, l.targetClient, v.groups[group], commits[group])
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
-		case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration), errors.Is(err, kerr.RebalanceInProgress), errors.Is(err, kerr.StaleMemberEpoch),
-			errors.Is(err, kerr.NonEmptyGroup):
+		}
+	}
+	l.allowDeletions(starts, v, commitErrs)
+	for _, group := range slices.Sorted(maps.Keys(commitErrs)) {
+		switch err := commitErrs[group]; {
+		case isRejectedForMembers(err):
 			l.notify("group %s is not copied while it has members at the target", group)
 		case errors.Is(err, kerr.GroupIDNotFound):
 			failed[group] = errOtherType
@@ -270,6 +279,12 @@ func (l *Link) syncGroups(ctx context.Context, round topicRound) (failures []err
 	defer l.mu.Unlock()
 	l.offsetsBehind = behind
 	return failures, pending
+}
+
+// isRejectedForMembers reports whether a commit has failed because its group has members.
+func isRejectedForMembers(err error) bool {
+	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.RebalanceInProgress) ||
+		errors.Is(err, kerr.StaleMemberEpoch) || errors.Is(err, kerr.NonEmptyGroup)
 }
 
 // GroupDifference describes a committed offset of a group that differs between the clusters. Want

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"odradek/broker/config"
+	"odradek/internal/admin/groups"
 	"odradek/internal/mirror/follow"
 )
 
@@ -45,26 +47,44 @@ func (v groupView) sourcePositions() positionSet {
 	return set
 }
 
-// limit returns the set's position, unless the group has been rewound since. It returns the log start
-// in place of one that is missing or deleted, because a consumer would then start at the log's end.
-func (s positionSet) limit(p groupPosition, starts offsetSet) kadm.Offset {
-	limit, known := s[p.positionID]
-	if start := max(starts[p.Partition], 0); !known || limit.At < start {
-		limit = kadm.Offset{At: start}
-	}
+// limit returns the set's position, or offset 0 if it has none, unless the group has been rewound since.
+func (s positionSet) limit(p *groupPosition) kadm.Offset {
+	limit := s[p.positionID]
 	if p.theirs.At < limit.At {
 		return p.theirs
+	}
+	if p.share && !groups.Finished(p.theirs).Contains(groups.Finished(limit).Within(p.theirs.At, math.MaxInt64)) {
+		limit.Metadata = "" // A reset has made finished records available again.
 	}
 	return limit
 }
 
-// logStarts returns the source's log start offsets, as far as the copier knows them.
-func (l *Link) logStarts() offsetSet {
-	starts := offsetSet{}
-	for _, s := range l.Status() {
-		starts[s.Partition] = s.SourceStart
+// lower limits positions to those of a set, and returns the ones that this has changed. It aims at the
+// target's log start in place of a deleted offset, because a consumer would then start at the log's
+// end. If that start is unknown, the position is not copied.
+func (l *Link) lower(ctx context.Context, positions []*groupPosition, set positionSet, translate translator) (lowered []*groupPosition) {
+	starts, trimmed := l.logStarts(), map[string]bool{}
+	for _, p := range positions {
+		if limit := set.limit(p); limit.At != p.theirs.At || limit.Metadata != p.theirs.Metadata {
+			p.theirs, lowered = limit, append(lowered, p)
+			if limit.At < starts[p.Partition] {
+				trimmed[p.Topic] = true
+			}
+		}
 	}
-	return starts
+	bounds, err := follow.ListBounds(ctx, l.targetClient, slices.Sorted(maps.Keys(trimmed)))
+	for _, p := range lowered {
+		floor, known := int64(0), true
+		if p.theirs.At < starts[p.Partition] {
+			log, logErr := bounds.Of(p.Partition)
+			floor, known = min(log.Start, p.want), err == nil && logErr == nil
+		}
+		l.aim(p, func(partition follow.Partition, offset int64) (int64, bool) {
+			at, ok := translate(partition, offset)
+			return max(at, floor), ok && known
+		})
+	}
+	return lowered
 }
 
 // checkpoint holds positions, and the end offsets that the source had after they were read.
@@ -131,14 +151,10 @@ func (l *Link) holdBack(ctx context.Context, v groupView, round topicRound) (hel
 		return map[string]bool{}, nil
 	}
 	reached, err := l.takeCheckpoint(ctx, v.sourcePositions(), round)
-	held, starts := map[string]bool{}, l.logStarts()
-	for _, p := range advancing {
-		limit := reached.limit(*p, starts)
-		if limit.At == p.theirs.At && limit.Metadata == p.theirs.Metadata {
-			continue
-		}
+	held = map[string]bool{}
+	for _, p := range l.lower(ctx, advancing, reached, l.copier.Translate) {
 		held[p.Topic] = true
-		if l.aim(p, limit, l.copier.Translate); !p.advances() {
+		if !p.advances() {
 			p.want = -1
 		}
 	}
@@ -224,7 +240,7 @@ func (l *Link) copiedEnds(ctx context.Context, round topicRound) (offsetSet, err
 		}
 	}
 	for _, s := range l.Status() {
-		copied[s.Partition] = s.End
+		copied[s.Partition] = s.End + s.Skipped
 	}
 	return copied, nil
 }

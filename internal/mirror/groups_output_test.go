@@ -1,11 +1,13 @@
 package mirror_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -90,6 +92,8 @@ func TestSwitchCopiesNoCommitWhoseOutputItRejects(t *testing.T) {
 					testutil.Must(t, service.CommitRecords(ctx, &kgo.Record{Topic: "orders", Offset: next - 1, LeaderEpoch: -1}))
 				}
 				commit(2)
+				m.source.commitOffset("job", "orders", 3)
+				m.source.commitOffset("idle", "orders", 7)
 				// The switch would rewind such a commit, unless it arrived just before the promotion.
 				m.target.Inject(brokertest.Fault{Key: kmsg.OffsetCommit, Error: kerr.InvalidRequest, Match: func(r kmsg.Request) bool {
 					if request := r.(*kmsg.OffsetCommitRequest); request.Group == "billing" && request.Topics[0].Partitions[0].Offset > 2 {
@@ -103,17 +107,93 @@ func TestSwitchCopiesNoCommitWhoseOutputItRejects(t *testing.T) {
 						return
 					}
 					commit(7)
-					service.LeaveGroup() // as a service does that exits after an error
-					m.source.commitOffset("idle", "orders", 7)
+					service.LeaveGroup()                      // as a service does that exits after an error
+					m.source.commitOffset("job", "orders", 7) // which no listing shows with members
+					m.source.commitOffset("new", "orders", 7)
 					time.Sleep(20 * time.Second)
 				})
 				testutil.Must(t, err)
 				time.Sleep(20 * time.Second)
 				m.target.expectPosition("billing", "orders", 2)
+				m.target.expectPosition("job", "orders", 3)
+				m.target.expectPosition("new", "orders", 0)
 				m.target.expectPosition("idle", "orders", 7)
 			})
 		})
 	}
+}
+
+// killSwitch runs a switch that calls fenced after its fence, and then stops without undoing anything.
+func (m migration) killSwitch(fenced func()) {
+	m.t.Helper()
+	var fault *brokertest.Injected
+	_, err := m.execute(mirror.SwitchOptions{}, func(step int) {
+		if step == 3 {
+			fenced()
+			fault = m.source.Inject(brokertest.Fault{Key: kmsg.Produce, Error: kerr.TopicAuthorizationFailed})
+		}
+	})
+	if !errors.Is(err, mirror.ErrNotUndone) {
+		m.t.Fatalf("the switch returned %v, want ErrNotUndone", err)
+	}
+	fault.Remove()
+}
+
+func TestRepeatedSwitchUsesThePositionsFromBeforeTheFirstFence(t *testing.T) {
+	for name, source := range map[string]features{"from odradek": {}, "from Kafka": {kafka: true}} {
+		t.Run(name, func(t *testing.T) {
+			inMigration(t, source, features{}, func(t *testing.T, m migration) {
+				m.source.appendValues("orders", "order", 10)
+				m.source.commitOffset("billing", "orders", 2)
+				m.killSwitch(func() { m.source.commitOffset("billing", "orders", 5) })
+				m.killSwitch(func() { m.source.commitOffset("billing", "orders", 7) })
+
+				// This repetition undoes the last one, and fails before it records its own start.
+				fault := m.source.Inject(brokertest.Fault{Key: kmsg.Produce, Error: kerr.TopicAuthorizationFailed, Match: journalEntry("stop")})
+				if _, err := m.execute(mirror.SwitchOptions{}, nil); err == nil {
+					t.Fatal("the switch succeeded without its journal")
+				}
+				fault.Remove()
+
+				m.source.trimBefore("orders", 7)
+				m.wantSwitched("orders")
+				m.target.expectPosition("billing", "orders", 2)
+				m.target.expectStart("orders", 2)
+			})
+		})
+	}
+}
+
+func TestSwitchAfterAnUndoUsesCurrentPositions(t *testing.T) {
+	inMigration(t, features{}, features{}, func(t *testing.T, m migration) {
+		m.source.commitOffset("billing", "orders", 0)
+		m.killSwitch(func() {})
+		m.source.check(m.undo(true))
+		m.source.commitOffset("billing", "orders", 1)
+		m.wantSwitched("orders")
+		m.target.expectPosition("billing", "orders", 1)
+	})
+}
+
+func TestRefusedOutputHoldsPositionsBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := migration{t, withACLs.start(t, brokertest.Set("super.users", "User:ANONYMOUS"), brokertest.Topic("orders", 1), brokertest.Topic("invoices", 1)), startSide(t)}
+		m.source.grant(kadm.NewACLs().Allow("User:*").AllowHosts("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral).Topics("orders"))
+		m.source.grant(kadm.NewACLs().Allow("User:ann").AllowHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral).Topics("invoices"))
+		m.source.appendValues("orders", "order", 10)
+		m.source.appendValues("invoices", "invoice", 7)
+		m.source.commitOffset("billing", "orders", 7)
+		_, kill := run(t, m.source, m.target, ".*")
+		time.Sleep(20 * time.Second)
+		kill()
+		m.target.expectPosition("billing", "orders", 0)
+
+		m.target.acceptsOpen = true
+		run(t, m.source, m.target, ".*")
+		time.Sleep(20 * time.Second)
+		m.target.expectPosition("billing", "orders", 7)
+	})
 }
 
 func TestRecreatedOutputHoldsPositionsBack(t *testing.T) {
@@ -135,7 +215,7 @@ func TestRecreatedOutputHoldsPositionsBack(t *testing.T) {
 }
 
 func TestSwitchKeepsTheOffsetsOfTransactions(t *testing.T) {
-	for name, source := range map[string]features{"from odradek": {}, "from Kafka": {kafka: true}} {
+	for name, source := range map[string]features{"from odradek": {}, "from Kafka": {kafka: true}, "repeated": {}} {
 		t.Run(name, func(t *testing.T) {
 			inMigration(t, source, features{}, func(t *testing.T, m migration) {
 				ctx := t.Context()
@@ -151,8 +231,11 @@ func TestSwitchKeepsTheOffsetsOfTransactions(t *testing.T) {
 					testutil.Must(t, err)
 				}
 				process()
+				if name == "repeated" {
+					m.killSwitch(process)
+				}
 				_, err = m.execute(mirror.SwitchOptions{}, func(step int) {
-					if step == 3 {
+					if step == 3 && name != "repeated" {
 						process()
 					}
 				})
@@ -213,10 +296,7 @@ func TestDeletionProtectionIsCopied(t *testing.T) {
 		m.wantSwitched("orders")
 		m.target.expectSetting("orders", key, "true")
 		m.target.expectSetting("orders", "retention.ms", "3600000")
-		starts, err := m.target.admin.ListStartOffsets(t.Context(), "orders")
-		if at, _ := starts.Lookup("orders", 0); err != nil || at.Offset != 1 {
-			t.Errorf("the target starts at %+v with error %v, want offset 1", at, err)
-		}
+		m.target.expectStart("orders", 1)
 
 		m.reversed().wantSwitched("orders")
 		m.source.expectSetting("orders", key, "true")

@@ -96,6 +96,7 @@ func (s *Switch) completeInterrupted(ctx context.Context) error {
 		return nil
 	}
 	for _, e := range s.interrupted {
+		e.Repeated = true
 		winner, err := s.log.abort(ctx, e)
 		if err == nil && winner != nil {
 			err = s.finish(ctx, winner)
@@ -110,6 +111,11 @@ func (s *Switch) completeInterrupted(ctx context.Context) error {
 // prepare runs the Link in the background, and performs the steps of the switch that precede the
 // commit.
 func (s *Switch) prepare(ctx context.Context, announce func(int, string)) error {
+	if len(s.repeated) > 0 { // Otherwise the Link would delete input that groups have to repeat.
+		if err := s.notePositions(ctx); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -172,7 +178,7 @@ func (s *Switch) conclude(ctx context.Context, failure error) error {
 func (s *Switch) record(ctx context.Context, next phase, topics []movedTopic) error {
 	e := switchEntry{Switch: s.entry.Switch, Phase: next, Topics: topics}
 	if next == stopping {
-		e.Target, e.Placed, e.Fence = s.entry.Target, s.entry.Placed, s.entry.Fence
+		e.Target, e.Placed, e.Fence, e.Groups = s.entry.Target, s.entry.Placed, s.entry.Fence, s.entry.Groups
 	}
 	h, err := s.log.append(ctx, e)
 	if err != nil {
@@ -213,6 +219,9 @@ func (s *Switch) stop(ctx context.Context) error {
 	}
 	if err := s.notePositions(ctx); err != nil {
 		return err
+	}
+	if s.entry.Groups != nil && len(s.entry.Groups.Positions) > 0 && !pause.For(ctx, outputGrace) {
+		return ctx.Err()
 	}
 	s.entry.Switch = strconv.FormatUint(rand.Uint64(), 36)
 	if err := s.record(ctx, stopping, s.entry.Topics); err != nil {

@@ -120,7 +120,7 @@ func (j switchLog) abort(ctx context.Context, e *switchEntry) (winner *switchEnt
 			err = fmt.Errorf("%w: %w: run odradek mirror switch --undo --execute", ErrNotUndone, err)
 		}
 	}()
-	h, err := j.append(ctx, switchEntry{Switch: e.Switch, Phase: aborted})
+	h, err := j.append(ctx, switchEntry{Switch: e.Switch, Phase: aborted, Repeated: e.Repeated})
 	if err != nil {
 		return nil, err
 	}

@@ -49,6 +49,7 @@ func (s *Switch) planGroups(ctx context.Context, v *survey) error {
 			}
 		}
 	}
+	s.planRepeated(v.history)
 	s.planRunningGroups(view)
 	return s.planGroupSettings(ctx, view)
 }

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,14 +12,14 @@ import (
 	"odradek/internal/mirror/follow"
 )
 
-// copyLogStarts deletes records from the target that the source has already deleted. This is only
-// needed if the target assigns its own offsets, because a mirror topic follows its source's log
-// start offset automatically. If the target does not permit the deletion, the switch continues with
-// a note.
+// copyLogStarts deletes records from the target that the source has already deleted, unless a group
+// has to repeat them. This is only needed if the target assigns its own offsets, because a mirror
+// topic follows its source's log start offset automatically. If the target does not permit the
+// deletion, the switch continues with a note.
 func (s *Switch) copyLogStarts(ctx context.Context) error {
 	l := s.link
 	if l.sameOffsets {
-		return nil
+		return l.checkGapsPassed()
 	}
 	topics, err := l.readOffsets(ctx, s.Topics)
 	if err != nil {
@@ -37,8 +38,15 @@ func (s *Switch) copyLogStarts(ctx context.Context) error {
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	needed, err := s.repeatedInput(ctx)
 	var before kadm.Offsets
 	for i, p := range partitions {
+		if from, repeats := needed[p.Partition]; repeats {
+			starts[i] = min(starts[i], from)
+		}
 		if starts[i] > p.target.Start {
 			before.AddOffset(p.Topic, p.Index, starts[i], -1)
 		}
@@ -64,6 +72,21 @@ func (s *Switch) copyLogStarts(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// repeatedInput returns the target's first offset that a group reads again, for the partitions in
+// which the switch gives a group an earlier position than it has on the source.
+func (s *Switch) repeatedInput(ctx context.Context) (offsetSet, error) {
+	v, err := s.link.readPositions(ctx, s.Topics, s.link.copier.Translate)
+	needed := offsetSet{}
+	for _, positions := range v.positions {
+		for _, p := range positions {
+			if from, known := needed[p.Partition]; p.theirs.At < p.source && (!known || p.want < from) {
+				needed[p.Partition] = p.want
+			}
+		}
+	}
+	return needed, cmp.Or(err, v.transientFailure())
 }
 
 // targetLogStart returns the offset up to which the target's log should be deleted, because the

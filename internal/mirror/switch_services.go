@@ -1,19 +1,21 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
-	"odradek/broker/base/pause"
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"odradek/broker/metadata"
-	"odradek/internal/admin/groups"
+	"odradek/internal/mirror/follow"
 )
 
-// A fence rejects a service's output, but not its commits. A group that has members at any time during
-// a switch therefore gets the positions that it had before the fence, unless it commits in transactions.
+// A fence rejects a service's output, but not its commits. No group therefore gets a later position than
+// it had before the fence, unless it commits in transactions. The journal keeps those positions, because
+// the fence of a switch that was killed has rejected output too.
 
 // outputGrace is the time between reading those positions and raising the fence. A consumer that commits
 // automatically does not wait for its producer, so output can still be in flight.
@@ -23,19 +25,46 @@ const outputGrace = 2 * time.Second
 type stoppedGroups struct {
 	positions positionSet
 	commits   *commitWatch
-	running   sync.Map // the groups that have had members since, as keys
 }
 
-// limits reports whether a group, as the source has just listed it, is limited to s.positions.
-func (s *stoppedGroups) limits(group groups.Listed) bool {
-	if group.HasMembers() {
-		s.running.Store(group.Group, true)
+// savedGroups is the form of stoppedGroups in the journal.
+type savedGroups struct {
+	// Positions is keyed by topic, and then by group.
+	Positions map[string]map[string][]savedPosition `json:"positions"`
+	// Commits holds the offset at which the commitWatch starts in each partition.
+	Commits map[int32]int64 `json:"commits"`
+}
+
+type savedPosition struct {
+	Partition int32  `json:"p"`
+	Offset    int64  `json:"o"`
+	Metadata  []byte `json:"m,omitempty"`
+}
+
+// limitToFence lowers positions to those from before the fence, if this Link's switch has noted them.
+func (l *Link) limitToFence(ctx context.Context, byGroup map[string][]groupPosition, translate translator) error {
+	stopped := l.stopped.Load()
+	if stopped == nil {
+		return nil
 	}
-	_, running := s.running.Load(group.Group)
-	return running && !s.commits.isTransactional(group.Group)
+	if err := stopped.commits.update(ctx); err != nil {
+		return err
+	}
+	var limited []*groupPosition
+	for group, positions := range byGroup {
+		if stopped.commits.isTransactional(group) {
+			continue
+		}
+		for i := range positions {
+			limited = append(limited, &positions[i])
+		}
+	}
+	l.lower(ctx, limited, stopped.positions, translate)
+	return nil
 }
 
-// notePositions reads the positions that running groups will have on the target.
+// notePositions chooses the latest positions that groups may have on the target, and adds them to the
+// switch's entry. They are the current ones, except in the topics of s.repeated.
 func (s *Switch) notePositions(ctx context.Context) error {
 	if s.entry.Fence == manual {
 		return nil // no output is rejected
@@ -47,25 +76,63 @@ func (s *Switch) notePositions(ctx context.Context) error {
 			return err
 		}
 		v, err = s.link.readPositions(ctx, s.Topics, sameOffset)
-		for _, group := range slices.Sorted(maps.Keys(v.failed)) {
-			if err == nil && isTemporary(v.failed[group]) {
-				err = v.failed[group]
-			}
-		}
-		return err
+		return cmp.Or(err, v.transientFailure())
 	})
 	if err != nil {
 		return err
 	}
-	stopped := &stoppedGroups{positions: v.sourcePositions(), commits: commits}
-	for _, group := range v.running {
-		stopped.running.Store(group, true)
+	saved := &savedGroups{Positions: map[string]map[string][]savedPosition{}, Commits: map[int32]int64{}}
+	for group, positions := range v.positions {
+		for _, p := range positions {
+			if saved.Positions[p.Topic] == nil {
+				saved.Positions[p.Topic] = map[string][]savedPosition{}
+			}
+			at, _ := v.source[group].Fetched.Lookup(p.Topic, p.Index)
+			saved.Positions[p.Topic][group] = append(saved.Positions[p.Topic][group], savedPosition{p.Index, at.At, []byte(at.Metadata)})
+		}
 	}
-	s.link.stopped.Store(stopped)
-	if len(v.running) > 0 && !pause.For(ctx, outputGrace) {
-		return ctx.Err()
+	for topic, earlier := range s.repeated {
+		saved.Positions[topic] = earlier.Positions[topic]
 	}
+	for p := range commits.next {
+		for _, earlier := range s.repeated {
+			commits.next[p] = min(commits.next[p], earlier.Commits[p.Index])
+		}
+		saved.Commits[p.Index] = commits.next[p]
+	}
+	s.entry.Groups = saved
+	s.link.stopped.Store(&stoppedGroups{saved.positionSet(), commits})
 	return nil
+}
+
+func (g *savedGroups) positionSet() positionSet {
+	set := positionSet{}
+	for topic, byGroup := range g.Positions {
+		for group, positions := range byGroup {
+			for _, p := range positions {
+				set[positionID{group, follow.Partition{Topic: topic, Index: p.Partition}}] = kadm.Offset{At: p.Offset, Metadata: string(p.Metadata)}
+			}
+		}
+	}
+	return set
+}
+
+// planRepeated finds the topics whose latest switch was interrupted, and is undone only to be repeated.
+func (s *Switch) planRepeated(history *switchHistory) {
+	s.repeated = map[string]*savedGroups{}
+	for _, topic := range s.entry.Topics {
+		c, known := history.claims[topic.Name]
+		if !known || c.Source != topic.Source || c.owner.Groups == nil {
+			continue
+		}
+		if c.owner.Repeated || c.owner.Phase.undecided() || c.owner.Phase == aborted {
+			s.repeated[topic.Name] = c.owner.Groups
+		}
+	}
+	if len(s.repeated) > 0 {
+		s.notef("groups get their offsets from before an interrupted switch stopped producers, and repeat what they have read since (%s)",
+			summarize(slices.Sorted(maps.Keys(s.repeated))))
+	}
 }
 
 // planRunningGroups notes the groups that would repeat records.

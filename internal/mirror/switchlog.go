@@ -21,7 +21,7 @@ const JournalTopic = transact.StatePrefix + "switch.journal"
 
 const (
 	journalReplicas = 3
-	// entryBytesMax bounds an entry, which needs about 300 bytes per topic.
+	// entryBytesMax bounds an entry, which needs about 300 bytes per topic, and 25 per position.
 	entryBytesMax = 8 << 20
 )
 
@@ -60,6 +60,10 @@ type switchEntry struct {
 	Placed bool         `json:"placed,omitempty"`
 	Fence  fence        `json:"fence,omitempty"`
 	Topics []movedTopic `json:"topics,omitempty"`
+	// Groups holds the positions from before the fence, unless that is manual.
+	Groups *savedGroups `json:"groups,omitempty"`
+	// Repeated is set if the switch is aborted by its own repetition, which then inherits Groups.
+	Repeated bool `json:"repeated,omitempty"`
 }
 
 // movedTopic holds what is needed to undo or finish the switch of a topic.
@@ -153,6 +157,9 @@ func (h *switchHistory) apply(value []byte) error {
 	case draining, checking, aborted:
 		if current != nil && current.Phase.undecided() {
 			current.Phase = next.Phase
+		}
+		if current != nil && current.Phase == aborted && next.Repeated {
+			current.Repeated = true
 		}
 	case committed:
 		if current != nil && current.Phase.undecided() && slices.Equal(current.names(), next.names()) {
@@ -294,6 +301,9 @@ func (j switchLog) append(ctx context.Context, e switchEntry) (*switchHistory, e
 	value, err := json.Marshal(e)
 	if err != nil {
 		return nil, err
+	}
+	if len(value) > entryBytesMax {
+		return nil, fmt.Errorf("the topics and group offsets need %d bytes in topic %s, and at most %d fit: switch in stages with --topics", len(value), JournalTopic, entryBytesMax)
 	}
 	var offset int64
 	err = j.timeout.retry(ctx, func(ctx context.Context) error {

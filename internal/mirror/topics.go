@@ -171,7 +171,7 @@ func (l *Link) syncTopic(ctx context.Context, from kadm.TopicDetail, view topicV
 	name := from.Topic
 	theirs, err := view.theirs.of(name)
 	to := view.target.Topics[name]
-	topic := follow.Topic{Name: name, Mirror: name, ID: from.ID, MirrorID: to.ID, Partitions: int32(len(from.Partitions)), Compacted: isCompacted(theirs)}
+	topic := follow.Topic{Name: name, Mirror: name, ID: from.ID, MirrorID: to.ID, HoldDeletions: true, Partitions: int32(len(from.Partitions)), Compacted: isCompacted(theirs)}
 	if err = cmp.Or(from.Err, err); err != nil {
 		return topic, err
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"odradek/chaos"
@@ -144,9 +145,14 @@ func latestByKey(records []migrate.Record) (latest []migrate.Record) {
 	return latest
 }
 
-// differentPositions checks that every group has the same records left to read in both clusters.
+// differentPositions checks that every group has the same records left to read in both clusters. Only
+// a group that has committed during a switch may repeat records, back to its earlier position.
 func differentPositions(source, target migrate.Partition) string {
-	if !source.Finished.Contains(target.Finished) {
+	finished := target.Finished
+	if _, moved := source.Earlier[migrate.ShareGroup]; moved {
+		finished = finished.Within(source.Positions[migrate.ShareGroup], math.MaxInt64)
+	}
+	if !source.Finished.Contains(finished) {
 		return fmt.Sprintf("the share group has finished %v at the source, and %v at the target", source.Finished, target.Finished)
 	}
 	// A producer's retry may have written an ID twice, so only unique IDs are compared.
@@ -169,7 +175,11 @@ func differentPositions(source, target migrate.Partition) string {
 		if !committed {
 			return fmt.Sprintf("group %s is at offset %d at the source, and has no position at the target", group, theirs)
 		}
+		earlier, moved := source.Earlier[group]
 		for _, r := range source.Records {
+			if moved && earlier <= r.Offset && r.Offset < theirs {
+				continue
+			}
 			if copies := offsets[r.ID]; len(copies) == 1 && counts[r.ID] == 1 && (r.Offset >= theirs) != (copies[0] >= ours) {
 				return fmt.Sprintf("group %s is at offset %d at the source and at %d at the target, where the record of offset %d has offset %d", group, theirs, ours, r.Offset, copies[0])
 			}

@@ -29,6 +29,9 @@ func TestMigrationGuarantee(t *testing.T) {
 	type report = migrate.Report
 	source := func(r *report, name string) *migrate.Partition { return &r.Source[name].Partitions[0] }
 	target := func(r *report, name string) *migrate.Partition { return &r.Target[name].Partitions[0] }
+	committed := func(r *report, from, to int64) {
+		source(r, plain).Earlier, source(r, plain).Positions = map[string]int64{"g": from}, map[string]int64{"g": to}
+	}
 	dropFirst := func(p *migrate.Partition) { p.Records = p.Records[1:] }
 	for _, test := range []struct {
 		name, want string
@@ -44,6 +47,10 @@ func TestMigrationGuarantee(t *testing.T) {
 		{"a topic is read-only", "switch-loses-topic", func(r *report) { target(r, plain).WriteError = "rejected" }},
 		{"a setting differs", "switch-loses-setting", func(r *report) { r.Target[plain].Settings["retention.ms"] = "1" }},
 		{"a group skips a record", "switch-loses-position", func(r *report) { target(r, plain).Positions["g"]++ }},
+		{"a group repeats a record", "switch-loses-position", func(r *report) { target(r, plain).Positions["g"]-- }},
+		{"a group repeats what it committed during the switch", "", func(r *report) { committed(r, 1, 2) }},
+		{"a group repeats more than that", "switch-loses-position", func(r *report) { committed(r, 2, 3) }},
+		{"a group that committed during the switch skips a record", "switch-loses-position", func(r *report) { committed(r, 0, 0) }},
 		{"a group is missing", "switch-loses-position", func(r *report) { target(r, plain).Positions = nil }},
 		{"a deleted group remains", "switch-loses-position", func(r *report) { source(r, plain).Positions = nil }},
 		{"the source is writable", "both-writable", func(r *report) { source(r, plain).WriteError = "" }},

@@ -64,13 +64,30 @@ func (c *Copier) Follow(topics []Topic) {
 	c.signal()
 }
 
+// AllowDeletions lets the mirrors of topics with HoldDeletions delete the records before the given
+// offsets, as far as the source has deleted them. Other partitions keep their limits.
+func (c *Copier) AllowDeletions(before map[Partition]int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.machine.parts {
+		if offset, ok := before[p.Partition]; ok {
+			p.startMax = min(offset, p.start)
+		}
+	}
+	c.signal()
+}
+
 // Status describes the progress of a partition's copy.
 type Status struct {
 	Partition
 	// End is the offset before which the mirror is complete, or -1 if it is unknown. SourceStart
 	// and SourceEnd are the bounds of the source's log. SourceEnd is -1 if it is unknown.
 	End, SourceStart, SourceEnd int64
-	Copied                      Copied
+	// Skipped counts the offsets after End that are in a recorded gap, if no record follows them.
+	Skipped int64
+	// Deleting reports whether the mirror has yet to acknowledge a deletion that is allowed.
+	Deleting bool
+	Copied   Copied
 	// Err is the reason why nothing is being copied, or nil. Stopped reports whether the error is
 	// permanent.
 	Err     error
@@ -85,7 +102,10 @@ func (c *Copier) Status() []Status {
 	for i, p := range c.machine.parts {
 		all[i] = Status{Partition: p.Partition, End: -1, SourceStart: p.start, SourceEnd: p.high, Copied: p.copied, Err: p.err, Stopped: p.stopped || isPermanent(p.err)}
 		if p.confirmed {
-			all[i].End = p.end
+			all[i].End, all[i].Deleting = p.end, p.startToSend() > p.sentStart
+			if _, unrecorded := p.unrecordedGap(); !unrecorded && p.endsInGap() {
+				all[i].Skipped = p.next - p.end
+			}
 		}
 	}
 	return all

@@ -39,6 +39,10 @@ func (p *part) unrecordedGap() (gap Gap, ok bool) {
 	return gap, p.end >= 0 && resume > p.end && (p.recorded.From > gap.From || p.recorded.To < gap.To)
 }
 
+// endsInGap reports whether the source has deleted everything after the mirror's end. The mirror
+// can pass such a gap only by deleting all of its own records, which startMax may forbid.
+func (p *part) endsInGap() bool { return len(p.chunks) == 0 && p.next > p.end && p.next >= p.high }
+
 // gapReport is a gap that the copier must record.
 type gapReport struct {
 	part *part

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,9 @@ type Topic struct {
 	Mirror string // the mirror's name at the target
 	// ID and MirrorID are the expected topic IDs. A zero ID matches any topic.
 	ID, MirrorID [16]byte
+	// HoldDeletions makes the mirror's log start offset follow the source's only as far as
+	// [Copier.AllowDeletions] permits. Package transact deletes nothing, and ignores it.
+	HoldDeletions bool
 	// Partitions and Compacted describe the source's topic. Only package transact uses them.
 	Partitions int32
 	Compacted  bool
@@ -61,6 +65,9 @@ func (m *machine) follow(topics []Topic, source, target leaders) {
 			p := before[name]
 			if p == nil || p.mirror != topic.Mirror || p.id != cmp.Or(topic.ID, p.id) || p.mirrorID != target[topic.Mirror].id {
 				p = &part{Partition: name, mirror: topic.Mirror, id: cmp.Or(topic.ID, led.id), end: -1, next: -1, high: -1, bytes: m.partBytes, copied: Copied{Newest: -1}}
+			}
+			if !topic.HoldDeletions {
+				p.startMax = math.MaxInt64
 			}
 			p.source, p.target = source.of(topic.Name, index), target.of(topic.Mirror, index)
 			if p.mirrorID = target[topic.Mirror].id; p.mirrorID != cmp.Or(topic.MirrorID, p.mirrorID) {

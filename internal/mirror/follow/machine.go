@@ -79,6 +79,7 @@ type part struct {
 	// start is the source's log start offset. sentStart is the latest log start offset that the
 	// mirror has acknowledged. high is the source's high watermark, or -1 if it is unknown.
 	start, sentStart, high int64
+	startMax               int64 // the mirror keeps the records from this offset on
 	bytes                  int32 // fetch size
 	writing                bool
 	outOfRange             bool // next is out of the source's range, so its bounds must be requested
@@ -225,15 +226,23 @@ func (m *machine) writes(now time.Time, requestBytes int) (all []*write) {
 
 // needsWrite reports whether a request to the mirror is due.
 func (p *part) needsWrite(now time.Time) bool {
-	return p.end < 0 || len(p.chunks) > 0 || !p.confirmed || p.startToSend() > p.sentStart || now.Sub(p.respondedAt) >= confirmInterval
+	_, unrecorded := p.unrecordedGap()
+	return p.end < 0 || len(p.chunks) > 0 || !p.confirmed || unrecorded && p.endsInGap() || p.startToSend() > p.sentStart || now.Sub(p.respondedAt) >= confirmInterval
 }
 
-// startToSend returns the log start offset to send with the next write. A start offset beyond the
-// mirror's end makes the mirror's log restart at that offset, but the source's first batch may
-// begin before it. Such a start offset is therefore held back until that batch is fetched, unless
-// the source's log is empty.
+// startToSend returns the log start offset to send with the next write. It exceeds startMax only to
+// skip offsets that the mirror will never have.
+//
+// A start offset beyond the mirror's end makes the mirror's log restart at that offset, but the
+// source's first batch may begin before it. Such a start offset is therefore held back until that
+// batch is fetched, unless the source's log is empty.
 func (p *part) startToSend() int64 {
-	if len(p.chunks) == 0 && p.start > p.end && p.start < p.high {
+	switch {
+	case p.startMax < p.end:
+		return min(p.start, p.startMax)
+	case len(p.chunks) > 0:
+		return min(p.start, max(p.startMax, p.chunks[0].from))
+	case p.start > p.end && p.start < p.high:
 		return p.sentStart
 	}
 	return p.start

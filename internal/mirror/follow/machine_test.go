@@ -127,7 +127,7 @@ func TestCopiesEverythingOnce(t *testing.T) {
 		now := time.Unix(1000, 0)
 		m := newMachine(1 << 20)
 		led := leaders{"t": {nodes: []int32{1}}}
-		m.follow([]Topic{{Name: "t", Mirror: "t"}}, led, led)
+		m.follow([]Topic{{Name: "t", Mirror: "t", HoldDeletions: true}}, led, led)
 		var source, mirror log
 		source.start = int64(rapid.IntRange(0, 2).Draw(t, "start")) * 100
 		source.end = source.start
@@ -168,7 +168,12 @@ func TestCopiesEverythingOnce(t *testing.T) {
 			m.writing[w.node]--
 			answer := writeResult{err: lost}
 			if reaches {
+				startBefore := mirror.start
+				kept := slices.DeleteFunc(slices.Clone(mirror.batches), func(b span) bool { return b.next <= m.parts[0].startMax })
 				got := mirror.write(t, w, 0)
+				if len(kept) > 0 && mirror.start > max(m.parts[0].startMax, kept[0].base, startBefore) {
+					t.Fatalf("the mirror starts at %d, but may delete only up to %d", mirror.start, m.parts[0].startMax)
+				}
 				for _, b := range mirror.batches {
 					copied[b] = true
 				}
@@ -201,6 +206,10 @@ func TestCopiesEverythingOnce(t *testing.T) {
 					takeWrite(rapid.IntRange(0, 3).Draw(t, "reaches") > 0, rapid.IntRange(0, 3).Draw(t, "answered") > 0)
 				}
 			},
+			"allow": func(t *rapid.T) {
+				p := m.parts[0]
+				p.startMax = rapid.Int64Range(p.startMax, p.start).Draw(t, "before")
+			},
 			"elect": func(t *rapid.T) { mirror.loseTail() },
 			"other": func(t *rapid.T) { // Another copier writes the next batch.
 				at := slices.IndexFunc(source.batches, func(b span) bool { return b.base >= mirror.end })
@@ -212,7 +221,7 @@ func TestCopiesEverythingOnce(t *testing.T) {
 			"wait": func(t *rapid.T) { now = now.Add(time.Second) },
 		})
 		for range 200 {
-			now = now.Add(pauseMax)
+			now, m.parts[0].startMax = now.Add(pauseMax), m.parts[0].start
 			ask()
 			for len(fetches) > 0 {
 				takeFetch(false)
