@@ -133,9 +133,9 @@ func liftFence(ctx context.Context, source *kgo.Client, f fence, topics []movedT
 		}
 		return setMirrorSources(ctx, source, values)
 	case byACL:
-		return errors.Join(setSizeLimit(ctx, source, topics, false), changeFenceRules(ctx, source, topics, deleteRules))
+		return errors.Join(liftSizeLimit(ctx, source, topics), changeFenceRules(ctx, source, topics, deleteRules))
 	}
-	return setSizeLimit(ctx, source, topics, false)
+	return liftSizeLimit(ctx, source, topics)
 }
 
 // setMirrorSources sets mirror.source by topic name, as setTopicSettings does.

@@ -1,16 +1,19 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/base/pause"
 	"odradek/internal/mirror/follow"
 )
 
@@ -152,6 +155,25 @@ func (l *Link) sourceSettings(ctx context.Context, topics []string) (describedSe
 		described[name] = topic
 	}
 	return described, err
+}
+
+// liftSizeLimit restores the saved settings. A topic that was created again keeps its own, unless the
+// limit has reached it.
+func liftSizeLimit(ctx context.Context, client *kgo.Client, topics []movedTopic) error {
+	filter := nameFilter((&switchEntry{Topics: topics}).names()...)
+	current, err := listTopics(ctx, client, filter)
+	isRecreated := func(t movedTopic) bool {
+		info, exists := current[t.Name]
+		return exists && !strings.HasSuffix(t.Source, SourceOf("", info.id))
+	}
+	if err == nil && slices.ContainsFunc(topics, isRecreated) && pause.For(ctx, applyTime) {
+		current, err = describeTopics(ctx, client, filter, messageBytesKey)
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t movedTopic) bool { return isRecreated(t) && !hasSizeLimit(current[t.Name].configs) })
+	return setSizeLimit(ctx, client, topics, false)
 }
 
 // setSizeLimit sets sizeLimit on the topics whose settings were saved or, unless set, restores these.

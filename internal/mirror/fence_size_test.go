@@ -69,3 +69,11 @@ func TestFailedSwitchRestoresTheSettingsOfKafka(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedSwitchLeavesTheSettingsOfARecreatedTopic(t *testing.T) {
+	inMigration(t, features{kafka: true}, features{}, func(t *testing.T, m migration) {
+		m.source.setConfig("orders", "max.message.bytes", "5000")
+		m.failAt(3, func() { m.recreate(m.source, "orders") }, "producers can write to the source again")
+		m.source.expectSetting("orders", "max.message.bytes", "1048588")
+	})
+}

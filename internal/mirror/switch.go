@@ -214,14 +214,14 @@ func (s *Switch) stop(ctx context.Context) error {
 	if err := s.timeout.retry(ctx, s.verifyPermissions); err != nil {
 		return err
 	}
-	if err := s.timeout.retry(ctx, s.refreshSaved); err != nil {
-		return fmt.Errorf("source: %w", err)
-	}
 	if err := s.notePositions(ctx); err != nil {
 		return err
 	}
 	if s.entry.Groups != nil && len(s.entry.Groups.Positions) > 0 && !pause.For(ctx, outputGrace) {
 		return ctx.Err()
+	}
+	if err := s.timeout.retry(ctx, s.refreshSaved); err != nil {
+		return fmt.Errorf("source: %w", err)
 	}
 	s.entry.Switch = strconv.FormatUint(rand.Uint64(), 36)
 	if err := s.record(ctx, stopping, s.entry.Topics); err != nil {
