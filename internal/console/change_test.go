@@ -194,7 +194,7 @@ func TestMoveIsListed(t *testing.T) {
 	if b.call("GET", "moves", nil, &moves); moves.Total != 1 || !slices.Equal(moves.Rows[0].Adding, []int32{3}) {
 		t.Fatalf("got the moves %+v, want one that adds node 3", moves)
 	}
-	if moves.Rows[0].Copied != -1 {
+	if moves.Rows[0].Copied != -1 || !strings.Contains(moves.Missing, "can't be reached") {
 		t.Errorf("got %+v, want the progress unknown, because node 3 can't report it", moves)
 	}
 }

@@ -261,8 +261,8 @@ func TestOverviewWithoutQuorum(t *testing.T) {
 		t.Errorf("got %+v, want no controller, nodes 2 and 3 missing, and all 3 partitions affected", view)
 	}
 	var topics list[topicRow]
-	if b.call("GET", "topics", nil, &topics); topics.Rows[0].Lacking != 3 {
-		t.Errorf("got %+v, want all 3 partitions under-replicated, although the metadata can't change", topics)
+	if b.call("GET", "topics", nil, &topics); topics.Rows[0].Lacking != 3 || topics.Rows[0].Offline != view.Offline {
+		t.Errorf("got %+v, want all 3 partitions under-replicated, and %d offline as in the overview", topics, view.Offline)
 	}
 }
 
