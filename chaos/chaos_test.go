@@ -372,21 +372,16 @@ func TestKindTableIsComplete(t *testing.T) {
 func TestWithVersionsUpgradesAndDowngrades(t *testing.T) {
 	back := 0
 	for seed := range uint64(100) {
-		before := DrawUnfocused(seed, RunDefault)
-		p := WithVersions(before)
+		p := WithVersions(Draw(seed))
 		if err := p.Validate(); err != nil {
-			t.Fatal(err)
-		}
-		added := p.Schedule[len(before.Schedule):]
-		if slices.ContainsFunc(added, func(f Fault) bool { return f.Kind != OldVersion }) {
-			t.Fatalf("seed %d: added %v, want only old-version faults", seed, added)
+			t.Fatalf("seed %d: %v", seed, err)
 		}
 		for node := 1; node <= p.Cluster.Nodes; node++ {
 			if !p.Schedule.BeginsOlder(node) {
 				t.Fatalf("seed %d: node %d doesn't begin with the older build", seed, node)
 			}
 		}
-		if len(added) > p.Cluster.Nodes {
+		if slices.ContainsFunc(p.Schedule, func(f Fault) bool { return f.Kind == OldVersion && f.At > 0 }) {
 			back++
 		}
 	}

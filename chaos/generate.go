@@ -60,7 +60,7 @@ func generateMixed(seed uint64, total time.Duration) Plan {
 }
 
 // DrawUnfocused is like DrawFor, but never generates a focused plan, operator faults or extreme
-// settings. It suits users' programs, real processes, upgrades and exploration, because a focused plan relies
+// settings. It suits users' programs, real processes and exploration, because a focused plan relies
 // on the broker's buggify points and probes, and rarely kills a process.
 func DrawUnfocused(seed uint64, total time.Duration) Plan {
 	return generatePlan(seed, total, false)

@@ -16,7 +16,7 @@ func TestFocusedPlansAreValid(t *testing.T) {
 			if !reflect.DeepEqual(p, DrawFor(seed, total)) {
 				t.Fatalf("seed %d yields different plans", seed)
 			}
-			if err := p.Validate(); err != nil || (p.Phases.End() - p.Core).D() != total {
+			if err := p.Validate(); err != nil || (p.Phases.End()-p.Core).D() != total {
 				t.Fatalf("seed %d for %s lasts %s (error %v), want a valid plan of that length", seed, total, p.Phases.End(), err)
 			}
 			if promises := p.Promises(); !promises.Progress || len(promises.MayLoseAcksAll) > 0 {

@@ -25,9 +25,6 @@ func (r *run) addBroker(number int) (n *host.Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.options.Older != nil && r.plan.Schedule.BeginsOlder(number) {
-		n.SetProgram(r.options.Older)
-	}
 	if d := r.plan.Cluster.Disk; d != nil {
 		params := n.Disk().Params()
 		params.Cache = disksim.Cache{Bytes: d.CacheBytes, Latency: d.ReadLatency.D(), BytesPerSecond: d.ReadBytesPerSecond}

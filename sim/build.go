@@ -45,6 +45,10 @@ func (r *run) build() error {
 			return err
 		}
 		r.brokers = append(r.brokers, n)
+		if r.options.Older != nil && r.plan.Schedule.BeginsOlder(number) {
+			n.SetProgram(r.options.Older)
+			n.SetArgs(r.brokerTask(number, r.tasks.layout).Args())
+		}
 	}
 	r.target.Brokers = r.brokers
 	voting := r.plan.Cluster.InitialVoters()
@@ -72,7 +76,7 @@ func (r *run) build() error {
 	}
 	for _, own := range r.plan.Cluster.Own {
 		if own.From > 0 {
-			r.simulation.At(clock.Time(own.From), func() { r.brokers[own.Node-1].SetArgs(r.tasks.broker(own.Node, own.From).Args()) })
+			r.simulation.At(clock.Time(own.From), func() { r.brokers[own.Node-1].SetArgs(r.brokerTask(own.Node, r.tasks.layout).Args()) })
 		}
 	}
 	if err := r.addClients(); err != nil {
@@ -86,12 +90,20 @@ func (r *run) build() error {
 	return err
 }
 
+// newerKeys lists the settings of simulated brokers that the guest of the previous release rejects.
+var newerKeys = []string{"group.share.redelivery.backoff.ms"}
+
 // brokerTask returns a broker's task for a start at the current time.
 func (r *run) brokerTask(number int, layout faults.Layout) guest.Task {
 	now := chaos.Duration(r.simulation.Now())
 	task := tasks{&r.plan, layout, r.tasks.login, r.parts}.broker(number, now)
 	if now >= r.plan.CoreStart() {
 		task.Cluster.Buggify = nil
+	}
+	if r.options.Older != nil && r.brokers[number-1].Program() == r.options.Older {
+		for _, key := range newerKeys {
+			delete(task.Settings, key)
+		}
 	}
 	return task
 }

@@ -18,8 +18,8 @@ import (
 type Campaign struct {
 	First, Last uint64 // inclusive range of seeds
 	For         time.Duration
-	// Draw generates a seed's plan. It defaults to chaos.DrawUnfocused if Older is set, to
-	// chaos.DrawForApp if App is set, and otherwise to chaos.DrawFor.
+	// Draw generates a seed's plan. It defaults to chaos.DrawForApp if App is set, and otherwise to
+	// chaos.DrawFor.
 	Draw    func(seed uint64, total time.Duration) chaos.Plan
 	Jobs    int // simulations that run in parallel
 	Program *host.Program
@@ -52,8 +52,6 @@ func (c *Campaign) Run(ctx context.Context) *campaign.Tally {
 func (c *Campaign) simulate(seed uint64, trace io.Writer) (*result.Result, error) {
 	draw := c.Draw
 	switch {
-	case draw == nil && c.Older != nil:
-		draw = chaos.DrawUnfocused
 	case draw == nil && c.App != nil:
 		draw = chaos.DrawForApp
 	case draw == nil:

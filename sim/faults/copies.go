@@ -51,6 +51,7 @@ func (t *Target) restartCopy(c *nodeCopy, every chaos.Duration) {
 }
 
 func (t *Target) startCopy(c *nodeCopy) {
+	c.machine.SetProgram(t.node(c.number).Program()) // The task is for that build.
 	c.machine.SetArgs(t.Task(c.number, c.layout).Args())
 	if err := c.machine.Start(); err != nil {
 		t.Fail(err)

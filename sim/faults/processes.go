@@ -158,6 +158,7 @@ func (t *Target) changeBuild(fault int, numbers []int, p *host.Program) error {
 			continue
 		}
 		n.SetProgram(p)
+		t.reconfigure() // The builds accept different settings.
 		t.stop(n)
 		if t.stopping[n] {
 			t.restart[n] = true

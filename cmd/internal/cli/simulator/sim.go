@@ -264,9 +264,6 @@ func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {
 	if o.standard {
 		return chaos.Standard(seed, total)
 	}
-	if o.oldGuest != nil {
-		return chaos.DrawUnfocused(seed, total)
-	}
 	if o.app.source != "" {
 		return chaos.DrawForApp(seed, total)
 	}
@@ -279,7 +276,7 @@ func (o *simOptions) generatePlan(seed uint64, total time.Duration) chaos.Plan {
 // planKind names and describes the kind of the plan that generatePlan returns for --seed. It returns ""
 // if the flags choose the plan, or if it is that of a user's program.
 func (o *simOptions) planKind() string {
-	if o.planFile != "" || o.scenario != "" || o.migration || o.tiered || o.standard || o.oldGuest != nil || o.app.source != "" {
+	if o.planFile != "" || o.scenario != "" || o.migration || o.tiered || o.standard || o.app.source != "" {
 		return ""
 	}
 	kind := chaos.PlanKindOf(o.seed, o.length)
