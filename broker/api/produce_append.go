@@ -21,7 +21,7 @@ type producedPart struct {
 }
 
 func (part *producedPart) done(result replica.AppendResult) {
-	if result.Err != nil && kerr.IsRetriable(result.Err) {
+	if err := result.Err; err != nil && (kerr.IsRetriable(err) || err == kerr.OutOfOrderSequenceNumber) {
 		part.request.h.Replicas.NoteRejection(part.sequences)
 	}
 	part.request.done(part.at, result)

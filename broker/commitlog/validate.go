@@ -164,15 +164,15 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard, resumedAt int64) 
 		if err := ps.checkVerification(batch, &p.after, guard); err != nil {
 			return AppendInfo{}, false, err
 		}
-		unchecked := from == OriginClient && batch.BaseSequence() != 0 && (p.after.epoch == record.NoProducerEpoch || p.resumes)
-		if unchecked && ps.overtakes != nil && ps.overtakes(batch, ps.recreated || ps.resumedEpoch > 0) {
-			return AppendInfo{}, false, ErrOvertakes
-		}
 		// An unknown producer may normally start with any sequence. A log that never had a record
 		// cannot have forgotten it, so this batch has overtaken the first one (KAFKA-15591). That
 		// applies to the IDs that the cluster allocates: schema registries up to 0.4.0 start at random.
 		if from == OriginClient && id < ForeignProducers && p.after.count == 0 && batch.BaseSequence() != 0 && !ps.recreated && ps.active().nextOffset == 0 {
 			return AppendInfo{}, false, fmt.Errorf("%w: producer %d starts a new log with sequence %d", ErrOutOfOrderSequence, id, batch.BaseSequence())
+		}
+		unchecked := from == OriginClient && batch.BaseSequence() != 0 && (p.after.epoch == record.NoProducerEpoch || p.resumes)
+		if unchecked && ps.overtakes != nil && ps.overtakes(batch, ps.recreated || ps.resumedEpoch > 0) {
+			return AppendInfo{}, false, ErrOvertakes
 		}
 		if err := p.check(batch, from); err != nil {
 			return AppendInfo{}, false, err
