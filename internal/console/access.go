@@ -272,6 +272,11 @@ func addRule(c *call) (*change, error) {
 		return nil, errLocksOut
 	}
 	if !params.Rule.Allow {
+		denial := acls.Binding{ResourceType: creation.ResourceType, PatternType: creation.ResourcePatternType, ResourceName: creation.ResourceName,
+			Permission: creation.PermissionType, Principal: creation.Principal}
+		if err := acls.CheckDeniedNames(denial); err != nil {
+			return nil, httpError(http.StatusBadRequest, "The ACL is rejected, because "+err.Error()+".")
+		}
 		if err := acls.CheckDenials(c.Context(), c.client, []string{params.Rule.Principal}); err != nil {
 			return nil, httpError(http.StatusConflict, "The ACL is rejected, because "+err.Error()+".")
 		}

@@ -118,6 +118,7 @@ func TestNewRulesMustHaveAnEffect(t *testing.T) {
 	if got := admin.confirm(params{"kind": "add rule", "rule": deny}).Effects[0].After; got != "User:bob may not read topic secret" {
 		t.Errorf("the rule is %q", got)
 	}
+	admin.expectRejected(400, "wildcard", params{"kind": "add rule", "rule": rule{Principal: "User:bob", Operation: "read", Resource: "topic", Name: "pay*"}})
 	deny.Principal = "User:admin"
 	admin.expectRejected(409, "super.users", params{"kind": "add rule", "rule": deny})
 	deny.Principal = "User:"
@@ -154,6 +155,10 @@ func TestDeletionPreviewsSayWhatIsAtStake(t *testing.T) {
 	if len(shown.Warnings) != 1 || !strings.Contains(shown.Warnings[0], "schema registry") || !strings.HasSuffix(shown.Undo, "--execute") {
 		t.Errorf("got %+v, want a warning about the registry, and a complete undo command", shown)
 	}
+	shown = b.preview(params{"kind": "set topic", "name": "_schemas", "settings": params{"cleanup.policy": "delete"}})
+	if !strings.Contains(strings.Join(shown.Warnings, " "), "schema registry") {
+		t.Errorf("got the warnings %q for a retention, want one about the registry", shown.Warnings)
+	}
 }
 
 func TestShiftThatSkipsNoRecordWarns(t *testing.T) {
@@ -172,6 +177,10 @@ func TestShiftThatSkipsNoRecordWarns(t *testing.T) {
 	warnings := b.preview(params{"kind": "set offsets", "group": "billing", "to": "shift", "offset": 1}).Warnings
 	if !strings.Contains(strings.Join(warnings, " "), "the next one is at offset 2") {
 		t.Errorf("got the warnings %q, want one that names the next committed record", warnings)
+	}
+	warnings = b.preview(params{"kind": "set offsets", "group": "billing", "to": "offset", "offset": 1500}).Warnings
+	if !strings.Contains(strings.Join(warnings, " "), "only the offsets from 0") {
+		t.Errorf("got the warnings %q, want one that the offset is out of range", warnings)
 	}
 }
 

@@ -243,7 +243,7 @@ func setOffsets(c *call) (*change, error) {
 	if params.To == "time" {
 		title, timestamp = title+" to "+timeText(target), time.UnixMilli(target)
 	}
-	var skipWarnings []string
+	var targetWarnings []string
 	next, err := groups.Next(c.Context(), c.client, committed, wanted, timestamp, func(p groups.Place) (int64, error) {
 		switch params.To {
 		case "earliest":
@@ -251,19 +251,22 @@ func setOffsets(c *call) (*change, error) {
 		case "latest", "time":
 			return p.At, nil
 		case "offset":
+			if target < p.Start || target > p.End {
+				targetWarnings = append(targetWarnings, fmt.Sprintf("%s-%d has only the offsets from %d to %d, so the nearest one is used.", p.Topic, p.Partition, p.Start, p.End))
+			}
 			return target, nil
 		case "shift":
 			if p.Committed < 0 {
 				return 0, httpError(http.StatusConflict, "The group has no offset to shift in this partition.")
 			}
 			if next := skip.Missed(c.Context(), c.client, p, target); next >= 0 {
-				skipWarnings = append(skipWarnings, fmt.Sprintf("%s-%d: this skips no committed record, because the next one is at offset %d.", p.Topic, p.Partition, next))
+				targetWarnings = append(targetWarnings, fmt.Sprintf("%s-%d: this skips no committed record, because the next one is at offset %d.", p.Topic, p.Partition, next))
 			}
 			return p.Committed + target, nil
 		case "skip":
 			after, err := skip.Offset(c.Context(), c.client, p)
 			if warning := skip.Warning(p, after); warning != "" {
-				skipWarnings = append(skipWarnings, warning+".")
+				targetWarnings = append(targetWarnings, warning+".")
 			}
 			return after, err
 		}
@@ -277,7 +280,7 @@ func setOffsets(c *call) (*change, error) {
 	}
 	planned := &change{Title: title, Confirm: "Set offsets", apply: func(c *call) error { return groups.Commit(c.Context(), c.client, g, next) }}
 	planned.Effects, planned.Warnings = offsetEffects(committed, next, params.To == "skip")
-	planned.Warnings = append(planned.Warnings, skipWarnings...)
+	planned.Warnings = append(planned.Warnings, targetWarnings...)
 	for _, each := range planned.Effects {
 		planned.basis += each.What + each.Before + "\n" // the targets stay as previewed, although the topics grow
 	}

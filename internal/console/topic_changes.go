@@ -98,6 +98,17 @@ func (c *call) authorizedTopic(name string, operation kmsg.ACLOperation) (kadm.T
 	return topicinfo.Authorized(c.Context(), c.client, name, operation)
 }
 
+// internalWarnings returns the warnings for a change that deletes records of a topic, if it is internal.
+func internalWarnings(t kadm.TopicDetail) []string {
+	switch {
+	case t.Topic == metadata.SchemasTopic:
+		return []string{"The schema registry stores all schemas in this topic. Without them, records that have a schema can't be decoded."}
+	case rowOf(t, nil).Internal:
+		return []string{"This topic is internal: it holds the state of one of the cluster's services."}
+	}
+	return nil
+}
+
 func deleteTopic(c *call) (*change, error) {
 	params, err := decodeParams[struct{ Name string }](c)
 	if err != nil {
@@ -115,14 +126,8 @@ func deleteTopic(c *call) (*change, error) {
 	if rows[0].Records >= 0 {
 		records = english.Plural(int(rows[0].Records), "record", "")
 	}
-	var warnings []string
-	if t.Topic == metadata.SchemasTopic {
-		warnings = append(warnings, "The schema registry stores all schemas in this topic. Without them, records that have a schema can't be decoded.")
-	} else if rows[0].Internal {
-		warnings = append(warnings, "This topic is internal: it holds the state of one of the cluster's services.")
-	}
 	return &change{
-		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true, Topic: t.Topic, Warnings: warnings,
+		Title: "Delete topic " + t.Topic, Confirm: "Delete", Destroys: true, Topic: t.Topic, Warnings: internalWarnings(t),
 		basis:   fmt.Sprint(t.ID, len(t.Partitions), rows[0].Records > 0), // a topic in use keeps growing
 		Undo:    undoHint(c, "While the cluster keeps the topic, by default for an hour, this restores it: odradek undo --replace --topic "+t.Topic+" --execute"),
 		Effects: []effect{{What: "Partitions", Before: english.Plural(len(t.Partitions), "partition", "")}, {What: "Records", Before: records}},
@@ -178,7 +183,7 @@ func setTopic(c *call) (*change, error) {
 		planned.Warnings = append(planned.Warnings, warning)
 	}
 	if deletions := retention.Preview(c.Context(), c.client, kmsg.ConfigResourceTypeTopic, params.Name, params.Settings); len(deletions) > 0 {
-		planned.Warnings, planned.Destroys, planned.Topic = append(planned.Warnings, deletions...), true, t.Topic
+		planned.Warnings, planned.Destroys, planned.Topic = slices.Concat(planned.Warnings, deletions, internalWarnings(t)), true, t.Topic
 	}
 	planned.basis = fmt.Sprint(t.ID, planned.Effects)
 	planned.apply = func(c *call) error {
@@ -276,7 +281,7 @@ func deleteRecords(c *call) (*change, error) {
 		return nil, err
 	}
 	// Newer records don't outdate the preview, because only the offsets that it shows are deleted.
-	planned := &change{Title: title, Confirm: "Delete", Destroys: true, Topic: t.Topic, basis: fmt.Sprint(t.ID)}
+	planned := &change{Title: title, Confirm: "Delete", Destroys: true, Topic: t.Topic, Warnings: internalWarnings(t), basis: fmt.Sprint(t.ID)}
 	offsets := kadm.Offsets{}
 	for _, p := range t.Partitions.Sorted() {
 		start, known := starts.Lookup(t.Topic, p.Partition)

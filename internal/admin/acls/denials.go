@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +13,7 @@ import (
 
 	"odradek/broker/acl"
 	"odradek/broker/config"
+	"odradek/broker/protocol/topicname"
 	"odradek/internal/admin/doctor"
 )
 
@@ -31,6 +33,25 @@ func CheckDenials(ctx context.Context, client *kgo.Client, principals []string) 
 			if why := whyNotDenied(principal, broker); why != "" {
 				return fmt.Errorf("a DENY for %s would have no effect: %s", text, why)
 			}
+		}
+	}
+	return nil
+}
+
+// CheckDeniedNames rejects a DENY whose names can't match what its author means, such as "pay*".
+func CheckDeniedNames(bindings ...Binding) error {
+	for _, b := range bindings {
+		isWildcard := b.ResourceName == "*" && b.PatternType == kmsg.ACLResourcePatternTypeLiteral
+		principal, _ := acl.ParsePrincipal(b.Principal)
+		switch {
+		case b.Permission != kmsg.ACLPermissionTypeDeny:
+		case principal.Name != "*" && strings.HasSuffix(principal.Name, "*"):
+			return fmt.Errorf("a DENY for %s would have no effect: * is a wildcard only as the whole name", b.Principal)
+		case isWildcard:
+		case strings.HasSuffix(b.ResourceName, "*"):
+			return fmt.Errorf("a DENY on %q would have no effect: * is a wildcard only as a whole literal name; for a prefix, use the pattern type prefixed, without the *", b.ResourceName)
+		case b.ResourceType == kmsg.ACLResourceTypeTopic && !topicname.Valid(b.ResourceName) && !topicname.Valid(b.ResourceName+"x"): // "." is a valid prefix
+			return fmt.Errorf("a DENY on %q would have no effect: a topic's name has only letters, digits, dots, dashes and underscores", b.ResourceName)
 		}
 	}
 	return nil

@@ -98,7 +98,7 @@ func (p *planner) checkDenials(ctx context.Context, sorted []acls.Binding) {
 			principals = append(principals, b.Principal)
 		}
 	}
-	if err := acls.CheckDenials(ctx, client, slices.Compact(principals)); err != nil {
+	if err := cmp.Or(acls.CheckDeniedNames(sorted...), acls.CheckDenials(ctx, client, slices.Compact(principals))); err != nil {
 		p.plan.Problems = append(p.plan.Problems, err.Error())
 	}
 }

@@ -186,7 +186,6 @@ async function useDetails(page) {
 async function useLive(page) {
   await go(page, "#/topics/clicks", "0 records");
   await page.selectOption("select >> nth=0", "live");
-  await page.click("main >> button:text-is('Search')");
   await page.getByText("Waiting for new records").waitFor();
   await page.click("main >> button:text-is('Produce a record')");
   await page.fill("dialog textarea >> nth=1", "a click");

@@ -101,7 +101,9 @@ describe("with a running cluster", {concurrency: 4}, () => {
 
   test("following shows a record that the page produces, and counts a burst", async t => {
     await cluster.run("topic create clicks");
-    const page = await open(t, "topics/clicks?from=live&text=hit", "Waiting for new records");
+    const page = await open(t, "topics/clicks?text=hit", "No more records");
+    await page.selectOption("select >> nth=0", "live");
+    await see(page, "Waiting for new records");
     await press(page, "Produce a record");
     await page.fill("dialog textarea >> nth=1", "first hit");
     await press(page, "Show what will change");

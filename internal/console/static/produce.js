@@ -36,7 +36,9 @@ export function produce(topic, done, like = undefined) {
     const language = topic.languages[name.toLowerCase()]; // "" without a subject, and undefined if that is not known
     const hasSchema = shown?.schema || shown?.guid;
     const kinds = language !== "" || hasSchema ? [...formats, ["schema", "JSON, written with the topic's latest schema"]] : formats;
-    const opaque = shown && !isEditable(shown);
+    // A text area turns every line break into LF, so only text with one kind of them can be edited.
+    const [lineBreak = "\n", otherBreak] = new Set(shown?.kind === "text" ? shown.text.match(/\r\n?|\n/g) : []);
+    const opaque = shown && (!isEditable(shown) || otherBreak !== undefined);
     const text = h("textarea", {name: name.toLowerCase(), "aria-label": name, rows, spellcheck: "false", value: opaque ? "" : shown?.source ?? shown?.text ?? ""});
     const is = opaque ? "original" : hasSchema ? "schema" : shown?.kind ?? (language ? "schema" : otherwise);
     const message = h("input", {"aria-label": `Protobuf message of the ${name}`, placeholder: "Protobuf message, if not the schema's first", spellcheck: "false", value: shown?.message ?? ""});
@@ -48,7 +50,7 @@ export function produce(topic, done, like = undefined) {
     const kind = choice({"aria-label": `Format of the ${name}`, onchange: adapt}, opaque ? [["original", "Unchanged"], ...kinds] : kinds, is);
     adapt();
     const state = () => JSON.stringify([kind.value, message.value, text.value]), initial = state();
-    const read = () => shown && state() === initial ? {kind: "original"} : {kind: kind.value, text: text.value};
+    const read = () => shown && state() === initial ? {kind: "original"} : {kind: kind.value, text: opaque ? text.value : text.value.replaceAll("\n", lineBreak)};
     return {element: h("fieldset", h("legend", name), kind, message, text), message: () => message.value.trim(), read};
   };
   const key = part("Key", like?.key, "1", "null"), value = part("Value", like?.value, "8", "text");

@@ -29,7 +29,7 @@ export function searchForm(initial) {
     live: "Live",
   };
   const parts = {"": "everything", key: "key", value: "value", headers: "headers"};
-  const from = choice({onchange: adapt}, Object.entries(starts), initial.from);
+  const from = choice({onchange: changeStart}, Object.entries(starts), initial.from);
   const offset = textInput("offset", {value: initial.offset});
   const time = timeInput("time", initial.time ?? hoursAgo(1));
   const partition = textInput("partition", {class: "short", placeholder: "all", value: initial.partition});
@@ -46,6 +46,12 @@ export function searchForm(initial) {
     timeField.hidden = from.value !== "time";
     equalsField.hidden = how.value !== "field";
     find.placeholder = how.value === "field" ? "customer.city" : "Text  ( / )";
+  }
+
+  // The page must not show "Live" above a list that does not follow the topic.
+  function changeStart() {
+    adapt();
+    if (from.value === "live") from.form?.requestSubmit();
   }
 
   adapt();

@@ -115,7 +115,7 @@ func (o *aclOptions) run(command *cobra.Command, client *kgo.Client, wanted []ac
 		filters = o.filters(wanted, command.Flags().Changed("resource-pattern-type"))
 	}
 	if o.add {
-		if err := acls.CheckDenials(ctx, client, o.deny.principals); err != nil {
+		if err := cmp.Or(acls.CheckDeniedNames(wanted...), acls.CheckDenials(ctx, client, o.deny.principals)); err != nil {
 			return err
 		}
 	}
