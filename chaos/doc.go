@@ -86,7 +86,7 @@
 //     situation, and adds other clients, settings and faults.
 //   - A migration plan switches the clients to a second cluster, whose only faults are crashes, and
 //     to which only the checks of the switch apply.
-//   - About half of the plans with ACLs have a second tenant, which sends requests with extreme
+//   - Most of the plans with ACLs have a second tenant, which sends requests with extreme
 //     values to every API. No check is relaxed for them.
 //
 // Tests of a user's program, runs on real processes and explorations never get a focus, operator

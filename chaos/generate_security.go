@@ -76,7 +76,7 @@ func addACLChanges(r *rand.Rand, p *Plan) {
 }
 
 // tenantSeeds is the fraction of the plans with ACL changes that get a second tenant.
-const tenantSeeds = 0.5
+const tenantSeeds = 0.75
 
 // leakSeeds is the fraction of those tenants that leak state.
 const leakSeeds = 0.4
