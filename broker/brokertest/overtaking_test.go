@@ -33,7 +33,9 @@ func startPipeliner(t *testing.T, versions *kversion.Versions) pipeliner {
 	return p
 }
 
+// topicID returns the ID of the topic t, once its leader has opened the log.
 func (p pipeliner) topicID() [16]byte {
+	time.Sleep(time.Second) // in the bubble's time
 	topics, err := p.admin().ListTopics(p.t.Context(), "t")
 	p.must(nil, errors.Join(err, topics.Error()))
 	return topics["t"].ID
