@@ -170,7 +170,7 @@ func (ps *producerStore) checkBatches(a Admitted, guard Guard, resumedAt int64) 
 		if from == OriginClient && id < ForeignProducers && p.after.count == 0 && batch.BaseSequence() != 0 && !ps.recreated && ps.active().nextOffset == 0 {
 			return AppendInfo{}, false, fmt.Errorf("%w: producer %d starts a new log with sequence %d", ErrOutOfOrderSequence, id, batch.BaseSequence())
 		}
-		unchecked := from == OriginClient && batch.BaseSequence() != 0 && (p.after.epoch == record.NoProducerEpoch || p.resumes)
+		unchecked := from == OriginClient && id < ForeignProducers && batch.BaseSequence() != 0 && (p.after.epoch == record.NoProducerEpoch || p.resumes)
 		if unchecked && ps.overtakes != nil && ps.overtakes(batch, ps.recreated || ps.resumedEpoch > 0) {
 			return AppendInfo{}, false, ErrOvertakes
 		}
