@@ -23,7 +23,9 @@ type Fault struct {
 	// Node restricts the fault to one node; 0 means all nodes.
 	Node int
 	// Match selects the requests to affect; nil selects all. It is called from the nodes'
-	// goroutines.
+	// goroutines, with a copy of the request that has the names of its topics, also in the versions
+	// that send only their IDs. For a request without a field for the name, use [Cluster.TopicID].
+	// A fetch within a session lists only the partitions whose position has changed.
 	Match func(kmsg.Request) bool
 	// Times is the number of requests to affect; 0 means all requests until Remove is called.
 	Times int
@@ -31,7 +33,8 @@ type Fault struct {
 	// Delay delays the request and the later ones on its connection. The request has no effect
 	// until the delay is over.
 	Delay time.Duration
-	// Respond builds the response, which must be of the request's kmsg response type.
+	// Respond builds the response, which must be of the request's kmsg response type. It gets the
+	// same copy as Match.
 	Respond func(kmsg.Request) kmsg.Response
 	// Error is returned for everything that the request names, or as the top-level error if it
 	// names nothing. See [ErrorResponse].
@@ -88,14 +91,14 @@ func (f *faults) remove(i *Injected) {
 }
 
 // hit returns the fault that applies to a request and counts the hit, or returns nil.
-func (f *faults) hit(node int, req kmsg.Request) *Fault {
+func (f *faults) hit(node int, key kmsg.Key, req func() kmsg.Request) *Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, i := range f.active {
-		if int16(i.fault.Key) != req.Key() || i.fault.Node != 0 && i.fault.Node != node {
+		if i.fault.Key != key || i.fault.Node != 0 && i.fault.Node != node {
 			continue
 		}
-		if i.fault.Match != nil && !i.fault.Match(req) {
+		if i.fault.Match != nil && !i.fault.Match(req()) {
 			continue
 		}
 		i.hits++
@@ -127,7 +130,8 @@ func (i *interceptor) Handle(ctx context.Context, c *server.Call) {
 		i.next.Handle(ctx, c)
 		return
 	}
-	f := i.node.cluster.faults.hit(i.node.ID, c.Request)
+	named := sync.OnceValue(func() kmsg.Request { return withTopicNames(c.Request, i.node.cluster.image()) })
+	f := i.node.cluster.faults.hit(i.node.ID, kmsg.Key(c.Request.Key()), named)
 	if f == nil {
 		i.next.Handle(ctx, c)
 		return
@@ -140,7 +144,7 @@ func (i *interceptor) Handle(ctx context.Context, c *server.Call) {
 	}
 	switch {
 	case f.Respond != nil:
-		respond(c, f.Respond(c.Request))
+		respond(c, f.Respond(named()))
 	case f.Error != nil:
 		respond(c, ErrorResponse(c.Request, f.Error))
 	case f.HangUp:

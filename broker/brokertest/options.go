@@ -40,7 +40,8 @@ var defaults = []string{
 func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
 
 // InMemory makes the brokers listen on a network inside the process instead of the loopback
-// interface. Clients connect with Cluster.Dial.
+// interface. Clients connect with Cluster.Dial. In a testing/synctest bubble, franz-go needs the
+// build tag synctests.
 func InMemory() Option { return func(o *options) { o.inMemory = true } }
 
 // Topic creates a topic before Start returns, with replicas on all nodes but at most three. Each

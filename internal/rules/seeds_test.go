@@ -13,7 +13,8 @@ func TestPropertyTestsUseFixedSeeds(t *testing.T) {
 		steady[s.pkg] = steady[s.pkg] || s.isTest && slices.Contains(s.imports(), "odradek/broker/base/steady")
 	}
 	for pkg := range draws {
-		if draws[pkg] && !steady[pkg] {
+		// The example shows what a user writes. The test that runs it sets RAPID_SEED.
+		if draws[pkg] && !steady[pkg] && pkg != "examples/property-test" {
 			t.Errorf("the tests of %s use rapid but do not import odradek/broker/base/steady, which fixes the seed", pkg)
 		}
 	}
