@@ -436,3 +436,28 @@ func TestFastClocksShortenGuaranteedRetention(t *testing.T) {
 func lossyTopics(p Plan) []string {
 	return slices.DeleteFunc(p.Promises().MayLoseAcksAll, func(topic string) bool { return topic == uncleanTopic })
 }
+
+// A loss must not be excused merely because the only damaged node is not selected by number.
+func TestFaultsOfTheFirstLeaderCountAsThoseOfOneNode(t *testing.T) {
+	const first = Selector("first-leader/t0/0")
+	for _, c := range []struct {
+		second  Fault
+		mayLose bool
+	}{
+		{Fault{Kind: PowerLoss, Target: first}, false},
+		{Fault{Kind: WipeDisk, Target: first}, false},
+		{Fault{Kind: PowerLoss, Target: LeaderOf("t0", 0)}, true},
+		{Fault{Kind: WipeDisk, Target: "first-controller"}, true},
+		{Fault{Kind: Misdirected, Target: first, Params: Params{Share: 1}}, true},
+	} {
+		p := basePlan()
+		c.second.At, c.second.For = seconds(20), seconds(1)
+		p.Schedule = Schedule{{At: seconds(6), For: seconds(1), Kind: PowerLoss, Target: first}, c.second}
+		if err := p.Validate(); err != nil {
+			t.Fatal(err)
+		}
+		if got := len(p.Promises().MayLoseAcksAll) > 0; got != c.mayLose {
+			t.Errorf("%s: acks=all may be lost: %t, want %t", c.second, got, c.mayLose)
+		}
+	}
+}

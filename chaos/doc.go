@@ -14,7 +14,7 @@
 // # Plan files
 //
 // The format is JSON, version 1. The error for an unknown field or an invalid value lists the valid
-// ones.
+// ones. docs/faults.md lists the kinds of fault, with their parameters.
 //
 //	{
 //	  "odradek_plan": 1,

@@ -112,7 +112,7 @@ func (p *Plan) mayNeedOperator(f Fault) bool {
 		return f.Kind != Crash
 	case !f.Kind.has(losesSyncedData):
 		return f.Kind == SwapDisks
-	case !slices.Contains(replicaLosses, f.Kind) || slices.ContainsFunc(p.Cluster.Topics, p.mayLoseAcksAll):
+	case !slices.Contains(replicaLosses, f.Kind) || !f.Target.isFixedNode() || slices.ContainsFunc(p.Cluster.Topics, p.mayLoseAcksAll):
 		return true
 	}
 	down, victim := p.Left()[0], f.Target.numbers(&p.Cluster)[0]

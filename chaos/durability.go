@@ -46,10 +46,11 @@ import (
 // a crash, which kept the page cache, from a power loss, which did not.
 //
 // Wiping or rolling back one node's disk loses nothing if (a) holds, and all such faults and all
-// power losses hit that same node, selected by number. A disk may be wiped only once, so that the
-// node's former identity has left the metadata quorum before a further one appears. Only
-// non-voters, the nodes after the third, may have their disk rolled back, because a voter that
-// forgets its vote breaks Raft. Misdirected writes count as a rollback until the disk is wiped.
+// power losses hit that same node, selected by number or by its role at the first fault. A disk may
+// be wiped only once, so that the node's former identity has left the metadata quorum before a
+// further one appears. Only non-voters, the nodes after the third, may have their disk rolled back,
+// because a voter that forgets its vote breaks Raft. Misdirected writes count as a rollback until
+// the disk is wiped.
 // Until the node has replicated its data again, no other disk may fail or return corrupt data,
 // because that node would discard its copies and fetch them from the others.
 //
@@ -126,7 +127,7 @@ func (s Schedule) isPlanned() bool {
 		overlaps := func(g Fault) bool {
 			return g.Kind == Stop && f.At < g.End()+copyingTime && g.At < f.End()+copyingTime
 		}
-		stopsOne := f.Kind == Stop && f.Target.isFixedNode() && f.firingsMax() == 1 && !slices.ContainsFunc(s[:i], overlaps)
+		stopsOne := f.Kind == Stop && f.Target.isSameNode() && f.firingsMax() == 1 && !slices.ContainsFunc(s[:i], overlaps)
 		addsDistance := f.Kind == SlowLink && f.Params.BytesPerSecond == 0 && f.Params.Delay != nil &&
 			f.Params.Delay.Distribution == "constant" && f.Params.Delay.Mean <= harmlessDelay
 		if f.Kind != HandOver && !stopsOne && !addsDistance {
@@ -194,14 +195,14 @@ func (s Schedule) disksSurvivable(minInsyncReplicas int) bool {
 		if !f.Kind.has(losesSyncedData) && !f.Kind.has(losesUnsyncedData) {
 			continue
 		}
-		if !f.Target.isFixedNode() || victim != "" && f.Target != victim {
+		if !f.Target.isSameNode() || victim != "" && f.Target != victim {
 			return false
 		}
 		victim = f.Target
 		if f.Kind == WipeDisk {
 			wiped += f.firingsMax()
 		}
-		if c, err := f.Target.parse(); err != nil || f.Kind.has(hidesLoss) && c.nodes[0] <= voters {
+		if c, err := f.Target.parse(); err != nil || f.Kind.has(hidesLoss) && (c.role() || c.nodes[0] <= voters) {
 			return false
 		}
 	}
@@ -237,8 +238,8 @@ func (s Schedule) powerSurvivable(minInsyncReplicas int) bool {
 			continue
 		}
 		// A target such as "the leader" may be a different node each time, so repeated power losses
-		// must select their node by number.
-		if (victim != "" || f.firingsMax() > 1) && (victim != "" && f.Target != victim || !f.Target.isFixedNode()) {
+		// must select it by number, or as that of the first fault.
+		if (victim != "" || f.firingsMax() > 1) && (victim != "" && f.Target != victim || !f.Target.isSameNode()) {
 			return false
 		}
 		victim = f.Target
@@ -251,14 +252,20 @@ func (s Schedule) powerSurvivable(minInsyncReplicas int) bool {
 		return false
 	}
 	for _, f := range s {
-		if f.Kind.unclean() && !f.Kind.has(losesUnsyncedData) && (f.Target != victim || !victim.isFixedNode()) {
+		if f.Kind.unclean() && !f.Kind.has(losesUnsyncedData) && (f.Target != victim || !victim.isSameNode()) {
 			return false
 		}
 	}
 	return true
 }
 
-// isFixedNode reports whether s always selects the same single node.
+// isSameNode reports whether s selects the same single node throughout a run.
+func (s Selector) isSameNode() bool {
+	c, err := s.parse()
+	return err == nil && c.sameNode()
+}
+
+// isFixedNode reports whether s selects a single node by number.
 func (s Selector) isFixedNode() bool {
 	c, err := s.parse()
 	return err == nil && len(c.nodes) == 1

@@ -62,7 +62,8 @@ func WithAppOf(p Plan, app App) Plan {
 
 // retargetLeaders returns the plan's schedule for a cluster that has only the app's topics. Faults
 // that select the leader of the same partition still do so, because a sequence of faults relies on
-// that. If the app declares no topics, they select the same node instead.
+// that. If the app declares no topics, they select the same node instead. A fault that already names
+// one of the app's partitions keeps it.
 func retargetLeaders(p *Plan, topics []AppTopic) Schedule {
 	var targets, seen []Selector
 	for _, t := range topics {
@@ -78,13 +79,18 @@ func retargetLeaders(p *Plan, topics []AppTopic) Schedule {
 	Stream(p.Seed, "app-leaders").Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 	schedule := slices.Clone(p.Schedule)
 	for i, f := range schedule {
-		if c, err := f.Target.parse(); err != nil || c.topic == "" {
+		c, err := f.Target.parse()
+		leader := LeaderOf(c.topic, c.partition)
+		if err != nil || c.topic == "" || slices.Contains(targets, leader) {
 			continue
 		}
-		if !slices.Contains(seen, f.Target) {
-			seen = append(seen, f.Target)
+		if !slices.Contains(seen, leader) {
+			seen = append(seen, leader)
 		}
-		schedule[i].Target = targets[slices.Index(seen, f.Target)%len(targets)]
+		schedule[i].Target = targets[slices.Index(seen, leader)%len(targets)]
+		if c.first && len(topics) > 0 {
+			schedule[i].Target = firstPrefix + schedule[i].Target
+		}
 	}
 	return schedule
 }

@@ -144,3 +144,18 @@ func TestNetworkFaultsAffectOnlyTheirLinks(t *testing.T) {
 		}
 	}
 }
+
+func TestAppKeepsTheRolesThatAPlanNames(t *testing.T) {
+	p := basePlan()
+	for _, target := range []Selector{"leader/t0/1", "first-leader/t0/1"} {
+		p.Schedule = append(p.Schedule, Fault{At: seconds(6), Kind: Reset, Target: target})
+	}
+	for p.Seed = range uint64(5) {
+		if got := retargetLeaders(&p, []AppTopic{{Name: "t0", Partitions: 6}}); got[0].Target != "leader/t0/1" || got[1].Target != "first-leader/t0/1" {
+			t.Errorf("got %v for an app with the topic t0, want the same targets", got)
+		}
+		if got := retargetLeaders(&p, []AppTopic{{Name: "orders", Partitions: 6}}); got[1].Target != firstPrefix+got[0].Target {
+			t.Errorf("got %v for an app with another topic, want the leader and the first leader of one partition", got)
+		}
+	}
+}

@@ -186,11 +186,11 @@ func kindSpecs() []kindSpec {
 		{
 			kind: Misconfigure, on: onProcess, traits: restarts,
 			doc:    "kill the process and start it with other broker settings, which may keep it from working; when the fault ends, restore its own in the same way",
-			params: []param{{name: "settings", need: required, validate: settingLists}},
+			params: []param{{name: "settings", need: required, validate: settingLists()}},
 			apply:  actionOf(Configurations.SetSettings), undo: actionOf(Configurations.SetSettings),
 		},
 		{
-			kind: WipeDisk, on: onProcess, traits: losesSyncedData, minNodes: 3, targets: numberedNode,
+			kind: WipeDisk, on: onProcess, traits: losesSyncedData, minNodes: 3, targets: sameNode,
 			doc:   "kill the process and replace its disk with an empty one",
 			apply: actionOf(Disks.Wipe), undo: actionOf(Processes.Start),
 		},

@@ -54,7 +54,7 @@ func lastingKinds() []kindSpec {
 		{
 			kind: SlowTopic, on: onDisk,
 			doc:    "add the mean of delay to every sync of a topic's files, and to every read of them that misses the cache of cluster.disk",
-			params: []param{{name: "topic", need: required, validate: clusterTopic}, {name: "delay", need: required, validate: delays(time.Minute)}},
+			params: []param{{name: "topic", need: required, validate: clusterTopics()}, {name: "delay", need: required, validate: delays(time.Minute)}},
 			apply:  actionOf(TopicDelays.SetTopicDelays), undo: actionOf(TopicDelays.SetTopicDelays),
 		},
 		{

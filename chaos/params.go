@@ -72,7 +72,7 @@ func (p Params) fields() (set []field) {
 type param struct {
 	name     string // JSON name
 	need     requirement
-	validate validator // nil accepts any value
+	validate validator // unset for a boolean
 }
 
 // requirement specifies whether a parameter must be set.
@@ -84,46 +84,52 @@ const (
 	alternative // at least one of the kind's alternatives must be set
 )
 
-// A validator checks the value of a parameter that is set. Its error describes the valid values.
-type validator func(value any, c *Cluster) error
+// A validator checks the value of a parameter that is set.
+type validator struct {
+	values string // describes the valid values
+	check  func(value any, c *Cluster) error
+}
+
+// accepting returns a validator whose error is the description of the valid values.
+func accepting[T any](valid func(T) bool, format string, args ...any) validator {
+	values := fmt.Sprintf(format, args...)
+	return validator{values, func(value any, _ *Cluster) error { return mustBe(valid(value.(T)), "%s", values) }}
+}
 
 func oneOf(names ...string) validator {
-	return func(value any, _ *Cluster) error {
-		return mustBe(slices.Contains(names, value.(string)), "one of %s", strings.Join(names, ", "))
-	}
+	return accepting(func(name string) bool { return slices.Contains(names, name) }, "one of %s", strings.Join(names, ", "))
 }
 
 func inRange[T cmp.Ordered](least, most T) validator {
-	return func(value any, _ *Cluster) error {
-		return mustBe(value.(T) >= least && value.(T) <= most, "between %v and %v", least, most)
-	}
+	return accepting(func(v T) bool { return v >= least && v <= most }, "between %v and %v", least, most)
 }
 
 func atLeast[T cmp.Ordered](least T) validator {
-	return func(value any, _ *Cluster) error { return mustBe(value.(T) >= least, "at least %v", least) }
+	return accepting(func(v T) bool { return v >= least }, "at least %v", least)
 }
 
 func above[T cmp.Ordered](bound, most T) validator {
-	return func(value any, _ *Cluster) error {
-		return mustBe(value.(T) > bound && value.(T) <= most, "greater than %v and at most %v", bound, most)
-	}
+	return accepting(func(v T) bool { return v > bound && v <= most }, "greater than %v and at most %v", bound, most)
 }
 
 // directories returns a validator that accepts the number of one of a node's log directories, if it
 // is at least from. Directory 1 holds the metadata log.
 func directories(from int) validator {
-	return func(value any, c *Cluster) error {
+	return validator{fmt.Sprintf("between %d and the number of log directories", from), func(value any, c *Cluster) error {
 		most := max(c.Dirs, 1)
 		return mustBe(value.(int) >= from && value.(int) <= most, "between %d and %d, the number of log directories", from, most)
-	}
+	}}
 }
 
-func clusterTopic(value any, c *Cluster) error {
-	return mustBe(c.HasTopic(value.(string)), "one of the cluster's topics")
+func clusterTopics() validator {
+	const values = "one of the cluster's topics"
+	return validator{values, func(value any, c *Cluster) error { return mustBe(c.HasTopic(value.(string)), values) }}
 }
 
 func delays(most time.Duration) validator {
-	return func(value any, _ *Cluster) error { return value.(*Delay).check(Duration(most)) }
+	return validator{fmt.Sprintf("a distribution of delays, with a mean of at most %s", Duration(most)), func(value any, _ *Cluster) error {
+		return value.(*Delay).check(Duration(most))
+	}}
 }
 
 func mustBe(is bool, format string, args ...any) error {
@@ -157,8 +163,8 @@ func (r *kindSpec) checkParams(p Params, c *Cluster) error {
 		if i < 0 {
 			return fmt.Errorf("%s does not accept the parameter %s; its parameters are: %s", r.kind, f.name, cmp.Or(strings.Join(names, ", "), "none"))
 		}
-		if validate := r.params[i].validate; validate != nil {
-			if err := validate(f.value, c); err != nil {
+		if check := r.params[i].validate.check; check != nil {
+			if err := check(f.value, c); err != nil {
 				return fmt.Errorf("%s %w, got %v", f.name, err, f.value)
 			}
 		}

@@ -127,6 +127,7 @@ func TestReadPlanExplainsInvalidFaults(t *testing.T) {
 		{"more than all", `{"at":"6s","kind":"reset","target":"all/1"}`, `target must be node/N`},
 		{"unknown topic", `{"at":"6s","kind":"reset","target":"leader/x/0"}`, `no topic "x"`},
 		{"unknown partition", `{"at":"6s","kind":"reset","target":"leader/t0/2"}`, `partitions 0 to 1`},
+		{"first without a role", `{"at":"6s","kind":"reset","target":"first-node/1"}`, `target must be node/N`},
 		{"leader of nothing", `{"at":"6s","kind":"reset","target":"leader/t0"}`, `target must be node/N`},
 		{"unknown role", `{"at":"6s","kind":"reset","target":"boss"}`, `controller`},
 		{"ring of one", `{"at":"6s","for":"1s","kind":"ring","target":"node/1"}`, `target must be all`},

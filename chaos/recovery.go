@@ -121,7 +121,7 @@ func operatorKinds() []kindSpec {
 			doc: "kill a majority of the voters and, halfway through the fault, recover the quorum on node survivor; the voters return at its end " +
 				"with their data (disks=old) or without (disks=empty), or start without it immediately (disks=empty-early)",
 			params: []param{
-				{name: "survivor", need: required, validate: nodeNumbers},
+				{name: "survivor", need: required, validate: nodeNumbers()},
 				{name: "disks", need: required, validate: oneOf(diskChoices...)},
 			},
 			apply: actionOf(Operators.LoseQuorum), undo: actionOf(Processes.Start),
@@ -129,7 +129,9 @@ func operatorKinds() []kindSpec {
 	}
 }
 
-func nodeNumbers(value any, c *Cluster) error { return inRange(1, c.Nodes)(value, c) }
+func nodeNumbers() validator {
+	return validator{"the number of a node", func(value any, c *Cluster) error { return inRange(1, c.Nodes).check(value, c) }}
+}
 
 // numbers returns the nodes that a selector may hit. For a role, that is every node.
 func (s Selector) numbers(c *Cluster) []int {

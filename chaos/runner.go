@@ -66,10 +66,11 @@ type Runner struct {
 	nodes     int
 	target    Target
 	steps     []Step
-	hit       map[int][]int // by schedule index: the nodes of each applied fault
-	downCount []int         // by node: the number of applied faults that keep it down
-	started   map[int]bool  // by schedule index: the faults whose first step was executed
-	closed    bool          // no further fault may be triggered
+	hit       map[int][]int      // by schedule index: the nodes of each applied fault
+	downCount []int              // by node: the number of applied faults that keep it down
+	started   map[int]bool       // by schedule index: the faults whose first step was executed
+	first     map[Selector][]int // the nodes of the roles that refer to the first fault
+	closed    bool               // no further fault may be triggered
 }
 
 // NewRunner returns a runner for a cluster with the given number of nodes. It fails with
@@ -90,7 +91,7 @@ func NewRunner(s Schedule, nodes int, t Target) (*Runner, error) {
 	}
 	return &Runner{
 		schedule: s, nodes: nodes, target: t, steps: s.Steps(), hit: map[int][]int{}, downCount: make([]int, nodes+1), firings: map[int]int{}, instances: map[int]Fault{},
-		started: map[int]bool{},
+		started: map[int]bool{}, first: map[Selector][]int{},
 	}, nil
 }
 
@@ -184,6 +185,7 @@ func (r *Runner) apply(step Step) (Outcome, error) {
 		delete(r.instances, step.Index)
 	}
 	out := Outcome{Step: step, Fault: f}
+	r.rememberRoles()
 	nodes, err := r.resolve(f.Target)
 	if err != nil {
 		return out, fmt.Errorf("fault %d, %s: %w", step.Index, f, err)
@@ -240,8 +242,20 @@ func (r *Runner) hold(k Kind, nodes []int, by int) {
 	}
 }
 
+// rememberRoles resolves the selectors that refer to the first fault, unless they have their node.
+func (r *Runner) rememberRoles() {
+	for _, f := range r.schedule {
+		if strings.HasPrefix(string(f.Target), firstPrefix) {
+			r.first[f.Target], _ = r.resolve(f.Target) // Applying f reports the error.
+		}
+	}
+}
+
 // resolve returns the nodes that s selects, or nil if no node has the requested role.
 func (r *Runner) resolve(s Selector) ([]int, error) {
+	if nodes := r.first[s]; nodes != nil {
+		return slices.Clone(nodes), nil
+	}
 	c, err := s.parse()
 	if err != nil {
 		return nil, err

@@ -237,3 +237,21 @@ func TestTargetsSupportOnlyTheKindsTheyImplement(t *testing.T) {
 		t.Errorf("got calls %v, want %v", s.calls, want)
 	}
 }
+
+func TestFirstLeaderIsTheSameNodeInEveryFault(t *testing.T) {
+	const first = Selector("first-leader/t0/0")
+	s := Schedule{
+		{At: 1, Kind: Reset, Target: first}, {At: 2, Kind: Reset, Target: Node(1)},
+		{At: 3, Kind: Reset, Target: first}, {At: 4, Kind: Reset, Target: LeaderOf("t0", 0)}, {At: 5, Kind: Reset, Target: first},
+	}
+	f := newFake(3)
+	r, _ := NewRunner(s, 3, f)
+	for _, f.leader = range []int{0, 3, 2, 2, 0} { // The partition has no leader at the first fault.
+		if _, err := r.Step(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := []string{"apply 1 [1]", "apply 2 [3]", "apply 3 [2]", "apply 4 [3]"}; !slices.Equal(f.log, want) {
+		t.Errorf("got %q, want %q", f.log, want)
+	}
+}

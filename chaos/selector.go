@@ -8,17 +8,23 @@ import (
 
 // A Selector selects the nodes that a fault affects, by number or by role:
 //
-//	node/2          node 2
-//	nodes/1,3       nodes 1 and 3
-//	all             every node
-//	leader/t0/1     the leader of partition 1 of topic t0 when the fault begins
-//	controller      the active controller when the fault begins
+//	node/2             node 2
+//	nodes/1,3          nodes 1 and 3
+//	all                every node
+//	leader/t0/1        the leader of partition 1 of topic t0 when the fault begins
+//	controller         the active controller when the fault begins
+//	first-leader/t0/1  the leader of that partition when the run's first fault began
+//	first-controller   the active controller when the run's first fault began
 //
-// A role is resolved once, when the fault is applied. The fault then stays on that node.
+// A role is resolved once, when the fault is applied. The fault then stays on that node. If no node
+// had the role at the first fault, the last two forms refer to the earliest fault at which one had it.
 type Selector string
 
+// firstPrefix makes a role refer to the run's first fault.
+const firstPrefix = "first-"
+
 // selectorForms lists the valid forms for error messages.
-const selectorForms = "node/N, nodes/N,N…, all, leader/TOPIC/PARTITION or controller"
+const selectorForms = "node/N, nodes/N,N…, all, leader/TOPIC/PARTITION, controller, first-leader/TOPIC/PARTITION or first-controller"
 
 // Node selects one node by number.
 func Node(id int) Selector { return Selector(fmt.Sprintf("node/%d", id)) }
@@ -49,35 +55,39 @@ type selection struct {
 	nodes           []int  // by number
 	topic           string // with partition: selects its leader
 	partition       int
+	first           bool // with a role: selects the node that had it at the first fault
 }
 
 // role reports whether the nodes are only known at run time.
 func (c selection) role() bool { return c.controller || c.topic != "" }
 
+// sameNode reports whether it selects one node, which is the same throughout a run.
+func (c selection) sameNode() bool { return c.first || len(c.nodes) == 1 }
+
 func (s Selector) parse() (selection, error) {
-	form, rest, _ := strings.Cut(string(s), "/")
-	bad := func() error { return fmt.Errorf("target must be %s, got %q", selectorForms, string(s)) }
-	switch form {
+	text, first := strings.CutPrefix(string(s), firstPrefix)
+	c, ok := parseSelection(text)
+	if !ok || first && !c.role() {
+		return selection{}, fmt.Errorf("target must be %s, got %q", selectorForms, string(s))
+	}
+	c.first = first
+	return c, nil
+}
+
+// parseSelection parses a selector without firstPrefix.
+func parseSelection(text string) (_ selection, ok bool) {
+	switch form, rest, _ := strings.Cut(text, "/"); form {
 	case "all", "controller":
-		if string(s) != form {
-			return selection{}, bad()
-		}
-		return selection{all: form == "all", controller: form == "controller"}, nil
+		return selection{all: form == "all", controller: form == "controller"}, text == form
 	case "node", "nodes":
 		ids, err := parseNodes(rest)
-		if err != nil || (form == "node" && len(ids) != 1) {
-			return selection{}, bad()
-		}
-		return selection{nodes: ids}, nil
+		return selection{nodes: ids}, err == nil && (form == "nodes" || len(ids) == 1)
 	case "leader":
-		topic, number, ok := strings.Cut(rest, "/")
+		topic, number, _ := strings.Cut(rest, "/")
 		partition, err := strconv.Atoi(number)
-		if !ok || topic == "" || err != nil || partition < 0 {
-			return selection{}, bad()
-		}
-		return selection{topic: topic, partition: partition}, nil
+		return selection{topic: topic, partition: partition}, topic != "" && err == nil && partition >= 0
 	}
-	return selection{}, bad()
+	return selection{}, false
 }
 
 // parseNodes parses a list such as "1,3". It must be ascending, so that each set has one notation.
@@ -123,6 +133,7 @@ var (
 	everyNode    = &targetRule{"all", func(c selection) bool { return c.all }}
 	singleNode   = &targetRule{"a single node", func(c selection) bool { return !c.all && len(c.nodes) <= 1 }}
 	numberedNode = &targetRule{"one node by number", func(c selection) bool { return len(c.nodes) == 1 }}
+	sameNode     = &targetRule{"one node by number, first-leader or first-controller", selection.sameNode}
 	laterNode    = &targetRule{"one node by number, after the voters", func(c selection) bool { return len(c.nodes) == 1 && c.nodes[0] > voters }}
 	fixedNodes   = &targetRule{"all, or nodes by number", func(c selection) bool { return !c.role() }}
 	numberedPair = &targetRule{"two nodes by number", func(c selection) bool { return len(c.nodes) == 2 }}

@@ -41,13 +41,15 @@ func (p Params) BrokerSettings() map[string]string {
 	return settings
 }
 
-func settingLists(value any, _ *Cluster) error {
-	settings := Params{Settings: value.(string)}.BrokerSettings()
-	valid := len(settings) > 0
-	for key, value := range settings {
-		valid = valid && key != "" && value != ""
-	}
-	return mustBe(valid, "a list of KEY=VALUE, separated by spaces")
+func settingLists() validator {
+	return accepting(func(text string) bool {
+		settings := Params{Settings: text}.BrokerSettings()
+		valid := len(settings) > 0
+		for key, value := range settings {
+			valid = valid && key != "" && value != ""
+		}
+		return valid
+	}, "a list of KEY=VALUE, separated by spaces")
 }
 
 // An Extreme marks settings that a generator has varied, so that reports can name them and

@@ -46,9 +46,9 @@ func storeKinds() []kindSpec {
 	op, writeOp := param{name: "op", validate: oneOf(StoreOps...)}, param{name: "op", validate: oneOf("put", "delete")}
 	share := param{name: "share", validate: above(0.0, 1)}
 	delay := param{name: "delay", need: required, validate: delays(time.Minute)}
-	status := param{name: "status", need: required, validate: func(value any, _ *Cluster) error {
-		return mustBe(slices.Contains(storeStatuses, value.(int)), "one of %v", storeStatuses)
-	}}
+	status := param{name: "status", need: required, validate: accepting(func(status int) bool {
+		return slices.Contains(storeStatuses, status)
+	}, "one of %v", storeStatuses)}
 	rows := []kindSpec{
 		{kind: StoreOutage, doc: "cut the links between the targets and the object store"},
 		{kind: StoreError, params: []param{status, op, share}, doc: "reject a fraction (share, default: all) of the targets' store requests with an HTTP status"},

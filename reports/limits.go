@@ -6,7 +6,8 @@ import (
 )
 
 // Limits on the data that a page embeds, in bytes of text or numbers of entries. Together they keep
-// a page below three megabytes, so that browsers open it quickly and issue trackers accept it.
+// a page below three megabytes, so that browsers open it quickly and issue trackers accept it. The
+// plan and the names of the records that a failure affects are never truncated.
 const (
 	operationBytesMax = 1_100_000
 	lineBytesMax      = 800_000

@@ -1,7 +1,9 @@
 package reports
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"html/template"
 	"io"
@@ -36,6 +38,19 @@ func Write(w io.Writer, run Run) error {
 		return fmt.Errorf("encoding the run as JSON: %w", err)
 	}
 	return pageTemplate.Execute(w, page{Run: run, frame: layout, Data: template.JS(data), Lost: lost})
+}
+
+// PlanFile returns the plan that a run's page contains.
+func PlanFile(page []byte) ([]byte, error) {
+	_, rest, _ := bytes.Cut(page, []byte(`<script type="application/json" id="run">`))
+	data, _, _ := bytes.Cut(rest, []byte("</script>"))
+	var run struct {
+		Replay Replay `json:"replay"`
+	}
+	if json.Unmarshal(data, &run) != nil || run.Replay.PlanFile == nil {
+		return nil, errors.New("the page contains no plan: only the complete report of a single run does, since release 0.9.0")
+	}
+	return run.Replay.PlanFile, nil
 }
 
 func describeLosses(losses []Loss) string {

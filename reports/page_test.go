@@ -209,13 +209,22 @@ func TestWriteReturnsWriterError(t *testing.T) {
 func TestPageShowsSmallestPlan(t *testing.T) {
 	run := sample()
 	page := string(render(t, run))
-	for _, words := range []string{"Smallest failing plan", "sealed by fault 2 of 4", `data-from="6000000" data-to="9000000"`, run.Smallest.Command} {
+	for _, words := range []string{"Smallest plan", "sealed by fault 2 of 4", `data-from="6000000" data-to="9000000"`, run.Smallest.Command} {
 		if !strings.Contains(page, words) {
 			t.Errorf("the page lacks %q", words)
 		}
 	}
 	run.Smallest = nil
-	if strings.Contains(string(render(t, run)), "Smallest failing plan") {
+	if strings.Contains(string(render(t, run)), "Smallest plan") {
 		t.Error("the page of a run that was not shrunk shows a smallest plan")
 	}
+}
+
+func FuzzPlanFile(f *testing.F) {
+	f.Add([]byte(`<script type="application/json" id="run">{"replay": {"planFile": {"seed": 1}}}</script>`))
+	f.Fuzz(func(t *testing.T, page []byte) {
+		if plan, err := PlanFile(page); err == nil && !json.Valid(plan) {
+			t.Errorf("got the plan %q, want JSON or an error", plan)
+		}
+	})
 }

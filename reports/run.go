@@ -1,5 +1,7 @@
 package reports
 
+import "encoding/json"
+
 // Time is virtual time since the start of a run, in microseconds.
 type Time int64
 
@@ -20,6 +22,7 @@ type Run struct {
 	Verdict     string      `json:"verdict"` // Pass, Fail or Unknown
 	Hash        string      `json:"hash,omitempty"`
 	Command     string      `json:"command,omitempty"` // replays the run
+	Replay      *Replay     `json:"replay,omitempty"`
 	Length      Time        `json:"length"`
 	Figures     []Figure    `json:"figures,omitempty"` // the headline numbers
 	App         *App        `json:"app,omitempty"`     // nil unless a user's program ran
@@ -42,6 +45,12 @@ type Run struct {
 	Operations  []Operation `json:"operations,omitempty"`
 	Lines       []Line      `json:"lines,omitempty"`
 	LeftOut     []string    `json:"leftOut,omitempty"` // describes the data omitted from the page
+}
+
+// A Replay lets a reader who has only the page repeat the run.
+type Replay struct {
+	PlanFile json.RawMessage `json:"planFile"` // see [PlanFile]
+	Command  string          `json:"command"`  // reads the plan from the page
 }
 
 // A Check is a guarantee and its outcome in a run.
@@ -137,6 +146,9 @@ type Violation struct {
 	// and the number of affected records.
 	Advice  string `json:"advice,omitempty"`
 	Records int    `json:"records,omitempty"`
+	// Affected names each of those records or, for a kind of which the page shows only some
+	// violations, describes all of them.
+	Affected []string `json:"affected,omitempty"`
 }
 
 // A Loss is a series of acknowledged records that a partition has lost without a violation.
@@ -150,8 +162,8 @@ type Loss struct {
 	Values  []string `json:"values,omitempty"` // describes the records
 }
 
-// Smallest is the result of shrinking a failing simulation, which removes parts of its plan for as
-// long as it still fails.
+// Smallest is the result of shrinking a simulation, which removes parts of its plan for as long as it
+// still fails, or loses records.
 type Smallest struct {
 	Words []string `json:"words"` // which fault made the failure inevitable, and what the failure requires
 	// Sealed is the interval of the fault that made the failure inevitable, or empty if there is

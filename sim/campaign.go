@@ -18,12 +18,12 @@ import (
 type Campaign struct {
 	First, Last uint64 // inclusive range of seeds
 	For         time.Duration
-	// Draw generates a seed's plan. It defaults to chaos.DrawForApp if App is set, and otherwise to
+	// Draw returns a seed's plan. It defaults to chaos.DrawForApp if App is set, and otherwise to
 	// chaos.DrawFor.
 	Draw    func(seed uint64, total time.Duration) chaos.Plan
 	Jobs    int // simulations that run in parallel
 	Program *host.Program
-	Older   *host.Program // an earlier build that nodes run for a while; may be nil
+	Older   *host.Program // the earlier build for the plans of chaos.WithVersions; may be nil
 	// App, if not nil, is a user's program that runs in place of the plans' clients. Instances and
 	// AppArgs apply unless Draw returns plans that already have an app.
 	App       *host.Program
@@ -59,9 +59,6 @@ func (c *Campaign) simulate(seed uint64, trace io.Writer) (*result.Result, error
 	}
 	options := Options{Plan: draw(seed, cmp.Or(c.For, chaos.RunDefault)), Program: c.Program, Older: c.Older, Services: c.Services, Trace: trace, Coverage: c.Coverage}
 	options.External = c.External
-	if c.Older != nil {
-		options.Plan = chaos.WithVersions(options.Plan)
-	}
 	if options.App = c.App; c.App != nil && options.Plan.App == nil {
 		options.Plan = chaos.WithApp(options.Plan, c.Instances, c.AppArgs)
 	}

@@ -37,7 +37,7 @@
 // # Checks
 //
 // The table in package chaos/oracle defines every check, and docs/checks.md lists them.
-// Package chaos/apps/findings also reports warnings, which do not fail a run (docs/findings.md).
+// Package chaos/apps/findings also reports warnings, which do not fail a run (docs/services.md).
 //
 // Some faults can make the quorum lose committed metadata (chaos.Plan.MetadataRollback). From the
 // first such fault until five seconds after the fault phase, the metadata of different processes is

@@ -14,7 +14,7 @@ import (
 
 const plansIntroduction = `# Plans
 
-A *plan* specifies a cluster, its clients and a schedule of faults. A [simulation](development.md#simulations) generates one from its seed, or reads it from a file; §chaos/doc.go§ describes the format. This page is generated from §chaos/mix.go§ and §chaos/parts.go§ by §make docs§. Its shares are those of the %d seeds from %d on, with the default duration.
+A *plan* specifies a cluster, its clients and a schedule of faults. A [simulation](development.md#simulations) generates one from its seed, or reads it from a file. [Faults](faults.md) shows how to write one, and §chaos/doc.go§ describes the whole format. This page is generated from §chaos/mix.go§ and §chaos/parts.go§ by §make docs§. Its shares are those of the %d seeds from %d on, with the default duration.
 
 ## Kinds of plan
 The seed decides the kind of its plan, and §odradek sim --seed N§ prints it. Odd seeds have an activity, and the other kinds take turns on the even ones. Plans of most kinds may also [heal only a core](development.md#how-a-simulation-works) of the nodes first.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -35,10 +36,14 @@ func TestGeneratedPages(t *testing.T) {
 		"command-line.md":  commandLinePage(root()),
 		"compatibility.md": compatibilityPage(t),
 		"configuration.md": configurationPage(),
+		"faults.md":        faultsPage(),
 		"metrics.md":       metricsPage(t),
 		"plans.md":         plansPage(),
 		"scenarios.md":     scenariosPage(),
 	} {
+		if name == "faults.md" && runtime.GOOS != "linux" {
+			continue // It lists what real processes support on Linux.
+		}
 		path := filepath.Join(docs, name)
 		if *rewrite {
 			if err := os.WriteFile(path, []byte(content), 0o644); err != nil {

@@ -4,6 +4,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"odradek/linearizability/history"
@@ -94,7 +95,8 @@ type LostRecord struct {
 // A Report holds a checker's findings.
 type Report struct {
 	Violations []Violation    // at most PerKindMax per kind, in the order found
-	Counts     map[Kind]int   // counts all violations, including those not kept
+	Others     []Violation    // those beyond that limit, without their events
+	Counts     map[Kind]int   // counts all violations
 	Allowed    map[string]int // how often each exception was applied, by name
 	Unknown    []string       // checks that gave up, with the reason
 	Notes      []string       // other information for the reader
@@ -104,11 +106,11 @@ type Report struct {
 	Lost []LostRecord
 }
 
-// PerKindMax is the number of violations of each kind that a report keeps. The limit is needed
-// because one broker bug can break the same guarantee for every record of a run.
+// PerKindMax is the number of violations of each kind that a report keeps with their events. The
+// limit is needed because one broker bug can break the same guarantee for every record of a run.
 const PerKindMax = 10
 
-// Add counts a violation, and keeps it unless its kind has reached PerKindMax.
+// Add adds a violation. It drops the events if the kind has reached PerKindMax.
 func (r *Report) Add(v Violation) {
 	if r.Counts == nil {
 		r.Counts = map[Kind]int{}
@@ -116,6 +118,9 @@ func (r *Report) Add(v Violation) {
 	r.Counts[v.Kind]++
 	if r.Counts[v.Kind] <= PerKindMax {
 		r.Violations = append(r.Violations, v)
+	} else {
+		v.Events = nil
+		r.Others = append(r.Others, v)
 	}
 }
 
@@ -164,15 +169,10 @@ func (r Report) Verdict() Verdict {
 	return Pass
 }
 
-// Merge adds another checker's findings, keeping at most PerKindMax violations per kind.
+// Merge adds another checker's findings.
 func (r *Report) Merge(other Report) {
-	kept := map[Kind]int{}
-	for _, v := range other.Violations {
+	for _, v := range slices.Concat(other.Violations, other.Others) {
 		r.Add(v)
-		kept[v.Kind]++
-	}
-	for kind, n := range other.Counts {
-		r.Counts[kind] += n - kept[kind]
 	}
 	for name, n := range other.Allowed {
 		for range n {

@@ -24,7 +24,7 @@ func shop() (chaos.App, []external.Callee) {
 }
 
 func TestEveryIncidentIsValidAndDocumented(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/incidents.md")
+	manual, err := os.ReadFile("../../docs/services.md")
 	testutil.Must(t, err)
 	app, callees := shop()
 	if len(callees) != 1 || callees[0].Name != "stock" {
@@ -40,7 +40,7 @@ func TestEveryIncidentIsValidAndDocumented(t *testing.T) {
 			t.Errorf("%s: got the error %v for a service without inputs and dependencies", in.Name, err)
 		}
 		if !strings.Contains(string(manual), "| `"+in.Name+"` |") {
-			t.Errorf("docs/incidents.md has no row for %s", in.Name)
+			t.Errorf("docs/services.md has no row for %s", in.Name)
 		}
 	}
 }

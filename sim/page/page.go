@@ -66,7 +66,7 @@ func Of(result *result.Result, seen *sim.Recording, command string) (reports.Run
 	return run, nil
 }
 
-// Smallest describes the smallest failing plan that a search found.
+// Smallest describes the smallest plan that a search found.
 func Smallest(least *shrink.Outcome, failing *result.Result, command string) *reports.Smallest {
 	s := &reports.Smallest{Words: least.Words(&failing.Plan), Command: command}
 	if by := least.Sealed.By; least.Sealed.Faults > 0 {
@@ -94,15 +94,9 @@ func clientFigures(r *result.Result) []reports.Figure {
 	}
 }
 
-// notes returns remarks on the verdict: the exceptions that were granted, and the violations that
-// are not shown.
+// notes returns remarks on the verdict, such as the exceptions that were granted.
 func notes(r *result.Result) []string {
 	found := slices.Clone(r.Report.Notes)
-	for _, kind := range slices.Sorted(maps.Keys(r.Report.Counts)) {
-		if more := r.Report.Counts[kind] - verdict.PerKindMax; more > 0 {
-			found = append(found, fmt.Sprintf("%s: %d more were found than are shown", kind, more))
-		}
-	}
 	for _, name := range slices.Sorted(maps.Keys(r.Report.Allowed)) {
 		found = append(found, fmt.Sprintf("allowed by the guarantees: %s, %d times", name, r.Report.Allowed[name]))
 	}
@@ -175,8 +169,10 @@ func violations(result *result.Result, operations []reports.Operation) []reports
 	for i, o := range operations {
 		index[operationKey(o.Process, o.ID)] = i
 	}
+	affected := describeNumerous(result.Report)
 	for _, v := range result.Report.Violations {
-		shown := reports.Violation{Kind: string(v.Kind), At: reports.Never, Words: v.Words}
+		shown := reports.Violation{Kind: string(v.Kind), At: reports.Never, Words: v.Words, Affected: affected[v.Kind]}
+		delete(affected, v.Kind) // The first of its kind has the list.
 		if v.Partition.Topic != "" {
 			shown.Where = v.Partition.String()
 		}
@@ -192,6 +188,22 @@ func violations(result *result.Result, operations []reports.Operation) []reports
 		all = append(all, shown)
 	}
 	return all
+}
+
+// describeNumerous describes every violation of the kinds that have more than the page shows in full.
+func describeNumerous(r verdict.Report) map[verdict.Kind][]string {
+	lines := map[verdict.Kind][]string{}
+	for _, v := range slices.Concat(r.Violations, r.Others) {
+		if r.Counts[v.Kind] <= verdict.PerKindMax {
+			continue
+		}
+		line := v.Words
+		if v.Partition.Topic != "" {
+			line = v.Partition.String() + ": " + line
+		}
+		lines[v.Kind] = append(lines[v.Kind], line)
+	}
+	return lines
 }
 
 func operationKey(process string, id int64) string { return process + "/" + strconv.FormatInt(id, 10) }

@@ -240,3 +240,20 @@ func TestSmallest(t *testing.T) {
 		t.Errorf("without a deciding fault, Smallest() = %+v, want an empty span", s)
 	}
 }
+
+func TestPageNamesEveryLostRecord(t *testing.T) {
+	r, seen := simulation(t)
+	var found verdict.Report
+	for i := range 3 * verdict.PerKindMax {
+		found.Add(verdict.Violation{Kind: verdict.LostWrite, Partition: history.Partition{Topic: "t"}, Words: strings.Repeat("x", i)})
+	}
+	r.Violations, r.Report = nil, verdict.Report{}
+	r.Report.Merge(found)
+	run, err := Of(r, seen, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := run.Violations[0].Affected; len(got) != found.Total() || got[len(got)-1] != "t-0: "+strings.Repeat("x", len(got)-1) {
+		t.Errorf("the page names %q, want all %d records", got, found.Total())
+	}
+}

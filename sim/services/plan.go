@@ -30,7 +30,8 @@ type Overrides struct {
 
 // Plan returns a valid plan that runs the services. If base has no app, they replace its clients and
 // topics, and their faults are generated from its seed. Otherwise base is a saved plan, which keeps
-// its services, settings and faults: the file then only provides the programs.
+// its services, settings and faults: the file then only provides the programs, and the environment
+// variables that the plan lacks.
 func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 	if err := chaos.AppOffer().Check(base); err != nil {
 		return base, err
@@ -61,6 +62,28 @@ func (f *File) Plan(base chaos.Plan, o Overrides) (chaos.Plan, error) {
 	app.DropOrphanedFaults()
 	base.App = &app
 	return base, f.validate(&base)
+}
+
+// WithoutOwnEnvironment returns one of the file's plans without the environment variables that
+// [File.Plan] would restore.
+func (f *File) WithoutOwnEnvironment(plan chaos.Plan) chaos.Plan {
+	app := *plan.App
+	changeServices(&app, func(s *chaos.Service) {
+		own := f.service(s.Name).Env
+		s.Env = maps.Clone(s.Env)
+		maps.DeleteFunc(s.Env, func(name, value string) bool {
+			ownValue, defined := own[name]
+			return defined && value == ownValue
+		})
+	})
+	plan.App = &app
+	return plan
+}
+
+// service returns the definition of one of the file's services.
+func (f *File) service(name string) chaos.Service {
+	defined := f.App.AllServices()
+	return defined[slices.IndexFunc(defined, func(s chaos.Service) bool { return s.Name == name })]
 }
 
 // IncidentPlan returns a valid plan that runs the services through the incident with a name.
@@ -100,9 +123,8 @@ func (f *File) addImpliedTopics(app *chaos.App) {
 
 // override applies the overrides to the app of the file, or to that of a saved plan.
 func (f *File) override(app chaos.App, o Overrides) chaos.App {
-	defined := f.App.AllServices()
 	changeServices(&app, func(s *chaos.Service) {
-		own := defined[slices.IndexFunc(defined, func(d chaos.Service) bool { return d.Name == s.Name })]
+		own := f.service(s.Name)
 		s.Unmodified = own.Unmodified
 		if o.Instances != 0 {
 			s.Instances = o.Instances
@@ -110,8 +132,9 @@ func (f *File) override(app chaos.App, o Overrides) chaos.App {
 		if len(o.Args) > 0 {
 			s.Args = slices.Concat(own.Args, o.Args)
 		}
-		if len(o.Env) > 0 {
+		if len(own.Env)+len(o.Env) > 0 {
 			env := map[string]string{}
+			maps.Copy(env, own.Env)
 			maps.Copy(env, s.Env)
 			maps.Copy(env, o.Env)
 			s.Env = env

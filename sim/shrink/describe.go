@@ -15,7 +15,7 @@ func (o *Outcome) Words(before *chaos.Plan) []string {
 	if o.Plan.App == nil { // Sealed covers only the schedule, and not the faults of an app.
 		words = append(words, o.Sealed.String())
 	}
-	words = append(words, fmt.Sprintf("shrunk in %s from %s to %s; still fails with %s", english.Plural(o.Runs, "run", ""), size(before), size(&o.Plan), o.Kind))
+	words = append(words, fmt.Sprintf("shrunk in %s from %s to %s; still %s", english.Plural(o.Runs, "run", ""), size(before), size(&o.Plan), o.Symptom()))
 	for _, f := range o.Plan.Schedule {
 		words = append(words, "needed: "+f.String())
 	}

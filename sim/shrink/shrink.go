@@ -1,5 +1,6 @@
 // Package shrink reduces a failing plan for as long as it fails with the same kind of violation,
-// and finds the fault that decides the outcome.
+// and finds the fault that decides the outcome. A plan that only has a permitted loss is reduced in
+// the same way, for as long as it loses records (see [Goal]).
 //
 // First, it bisects the time-ordered schedule for the shortest prefix that still fails. The later
 // faults are irrelevant. Up to the last fault of that prefix, the run is identical to the original
@@ -20,7 +21,6 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/result"
-	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
 
@@ -29,7 +29,7 @@ const RunsMax = 200
 
 // Search specifies which plan to reduce, and how.
 type Search struct {
-	// Failing is the result of the run to reduce. Its verdict is fail.
+	// Failing is the result of the run to reduce. It must have a [Goal].
 	Failing *result.Result
 	// Run runs a plan. It is called from several goroutines in parallel.
 	Run func(chaos.Plan) (*result.Result, error)
@@ -43,7 +43,7 @@ type Search struct {
 
 // Outcome is the result of a search.
 type Outcome struct {
-	Kind string // the kind of violation that was preserved
+	Goal // what was preserved
 	// Plan is the smallest plan that was found, and Result is its result.
 	Plan   chaos.Plan
 	Result *result.Result
@@ -71,30 +71,14 @@ func (s Sealed) String() string {
 	return fmt.Sprintf("sealed by fault %d of %d: %s", s.Faults, s.Of, s.By)
 }
 
-// ErrNoViolation means that the run to reduce has no violation.
-var ErrNoViolation = errors.New("the run has no violation")
-
-// KindOf returns the kind of violation that must still occur in a reduced plan. It prefers the
-// first violation in the clients' history, because users would see that one. If there is none, it
-// uses the first violation that the simulation's own checks found.
-func KindOf(r *result.Result) (string, error) {
-	switch {
-	case len(r.Report.Violations) > 0:
-		return string(r.Report.Violations[0].Kind), nil
-	case len(r.Violations) > 0:
-		return r.Violations[0].Kind, nil
-	}
-	return "", ErrNoViolation
-}
-
 // Shrink reduces the plan.
 func (s *Search) Shrink() (*Outcome, error) {
-	kind, err := KindOf(s.Failing)
-	if err != nil {
-		return nil, err
+	goal, ok := GoalOf(s.Failing)
+	if !ok {
+		return nil, ErrNoViolation
 	}
 	w := &searchState{Search: s, left: cmp.Or(s.RunsMax, RunsMax)}
-	w.Outcome = Outcome{Kind: kind, Plan: s.Failing.Plan, Result: s.Failing}
+	w.Outcome = Outcome{Goal: goal, Plan: s.Failing.Plan, Result: s.Failing}
 	if err := w.bisect(); err != nil {
 		return nil, err
 	}
@@ -161,7 +145,7 @@ func (w *searchState) try(reduction reduction) (taken bool, err error) {
 	for from := 0; w.left > 0; {
 		var plans []chaos.Plan
 		for _, p := range reduction(w.Plan) {
-			if p.Validate() == nil {
+			if p.Validate() == nil && w.permits(&w.Plan, &p) {
 				plans = append(plans, p)
 			}
 		}
@@ -179,9 +163,9 @@ func (w *searchState) try(reduction reduction) (taken bool, err error) {
 	return taken, nil
 }
 
-// first runs the candidate plans until one fails with the kind of violation being preserved. It
-// makes that plan the current one and returns its index, or returns -1 if none fails. Several plans
-// run in parallel, but the earliest failing one in the list wins.
+// first runs the candidate plans until one reaches the goal. It makes that plan the current one and
+// returns its index, or returns -1 if none does. Several plans run in parallel, but the earliest one
+// in the list wins.
 func (w *searchState) first(plans []chaos.Plan) (int, error) {
 	for done := 0; done < len(plans) && w.left > 0; {
 		batch := plans[done:min(len(plans), done+max(w.Jobs, 1), done+w.left)]
@@ -195,7 +179,7 @@ func (w *searchState) first(plans []chaos.Plan) (int, error) {
 		for i, r := range results {
 			w.left--
 			w.Runs++
-			fails := errs[i] == nil && r.Verdict == verdict.Fail && slices.Contains(r.Kinds(), w.Kind)
+			fails := errs[i] == nil && w.reachedBy(r)
 			if fails {
 				w.Plan, w.Result = batch[i], r
 			}

@@ -10,6 +10,7 @@ import (
 
 	"odradek/chaos"
 	"odradek/chaos/result"
+	"odradek/linearizability/history"
 	"odradek/linearizability/verdict"
 	"odradek/sim"
 )
@@ -172,5 +173,29 @@ func TestShrinkKeepsOnlyNecessarySteps(t *testing.T) {
 	found := search(t, &world{breaks: func(p chaos.Plan) bool { return p.Activity.Has(chaos.ActRecreate) }}, plan, 1)
 	if left := found.Plan.Activity.Steps; len(left) != 1 || len(plan.Activity.Steps) != steps {
 		t.Errorf("%d steps remain, want 1; the original plan has %d of %d", len(left), len(plan.Activity.Steps), steps)
+	}
+}
+
+// Records with acks=all are lost to a crash and a pause, or to any fault of a smaller cluster. Those
+// with acks=1 are always lost.
+func TestShrinkReducesAPermittedLossOnTheSameCluster(t *testing.T) {
+	plan := bigPlan(t)
+	run := func(p chaos.Plan) (*result.Result, error) {
+		r := &result.Result{Plan: p, Verdict: verdict.Pass, Report: verdict.Report{Lost: []verdict.LostRecord{{Acks: history.AcksOne}}}}
+		if has(p, chaos.Crash) && has(p, chaos.Pause) || p.Cluster.Nodes < plan.Cluster.Nodes {
+			r.Report.Lost = append(r.Report.Lost, verdict.LostRecord{Acks: history.AcksAll})
+		}
+		return r, nil
+	}
+	losing, _ := run(plan)
+	o, err := (&Search{Failing: losing, Run: run, RunsMax: 5000}).Shrink()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p := o.Plan; len(p.Schedule) != 2 || p.Cluster.Nodes != plan.Cluster.Nodes {
+		t.Errorf("got the faults %v on %d nodes, want a crash and a pause on %d", p.Schedule, p.Cluster.Nodes, plan.Cluster.Nodes)
+	}
+	if words := strings.Join(o.Words(&plan), "\n"); !strings.Contains(words, "still loses records with acks=all") {
+		t.Errorf("the summary does not name the loss:\n%s", words)
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"odradek/chaos/result"
 )
 
-// The story of a failure has at most this many faults, and lines of evidence.
+// The story of a failure has this many of the latest faults, in addition to those that are still
+// active, and at most this many lines of evidence.
 const storyFaultsMax, evidenceLinesMax = 4, 8
 
 // A breach is a violation of either kind of check.
@@ -36,9 +37,12 @@ func writeFailure(w io.Writer, r *result.Result) {
 		return len(o.Nodes) == 0 || first.at > 0 && o.At.D() > first.at
 	})
 	label := "Before it"
-	for _, o := range faults[max(len(faults)-storyFaultsMax, 0):] {
-		Row(w, label, describeFault(o))
-		label = ""
+	for i, o := range faults {
+		active := o.Fault.Stays || first.at > 0 && (o.At+o.Fault.For).D() >= first.at
+		if active || i >= len(faults)-storyFaultsMax {
+			Row(w, label, describeFault(o))
+			label = ""
+		}
 	}
 	lines := strings.Split(first.text, "\n")
 	Item(w, "Evidence", lines[0])

@@ -59,9 +59,11 @@ Phase       calm faults                             heal      read
 Time        0s   5s                                 40s       50s
 node 1      ............................................................
 node 2      ..........nnXXXXXXXX........................................
+                        nnn
 writes       ▄       ▄           █                    ▄
 reads                                                              █
             . = healthy, n = network fault, X = down
+            Faults that overlap are stacked below their node.
             Faults end where heal starts, and producers stop where read does.
 
 Durability  The cluster acknowledged 5 records. None was lost.
@@ -176,6 +178,24 @@ func TestOnlyLongCampaignsNameUnreachedStates(t *testing.T) {
 		RareStates(&out, &campaign.Tally{Passed: seeds})
 		if got := strings.Contains(strings.Join(strings.Fields(out.String()), " "), "Not reached:"); got != want {
 			t.Errorf("%d seeds: lists the unreached states: %t, want %t, in:\n%s", seeds, got, want, &out)
+		}
+	}
+}
+
+func TestOverlappingFaultsAreAllShown(t *testing.T) {
+	r, seen := passingRun()
+	r.Faults, seen.Steps = nil, nil
+	for i, kind := range []chaos.Kind{chaos.SlowDisk, chaos.SlowLink, chaos.Isolate, chaos.ClockStep, chaos.Pause} {
+		o := chaos.Outcome{Step: chaos.Step{At: chaos.Duration(55+i) * second, Index: i}, Fault: chaos.Fault{Kind: kind, For: 10 * second}, Nodes: []int{1}}
+		r.Faults, seen.Steps = append(r.Faults, o), append(seen.Steps, o)
+	}
+	r.Verdict, r.Violations = verdict.Fail, []result.Violation{{Kind: "two-leaders", At: time.Minute}}
+	var out strings.Builder
+	Run(&out, r, seen, "")
+	text := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{"..ddddp nnnd nnn on o node 2", "n = network fault, d = disk fault", "at 55 s: slow-disk on node 1"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("want %q in:\n%s", want, &out)
 		}
 	}
 }

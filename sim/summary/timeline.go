@@ -15,7 +15,7 @@ import (
 // columns is the width of the timeline. Each column is a second of a run of the default length.
 const columns = 60
 
-// A mark shows a node's state in one column. Of several, the one with the highest value is shown.
+// A mark shows a node's state in one column. Of several, the one with the highest value comes first.
 type mark int
 
 const (
@@ -36,13 +36,31 @@ type timeline struct{ length time.Duration }
 
 func (t timeline) column(at time.Duration) int { return min(int(at*columns/t.length), columns-1) }
 
-// A lane holds the marks of one node, or of the object store.
-type lane [columns]mark
+// A lane holds the marks of one node, or of the object store. A column has one for each fault, in
+// descending order.
+type lane [columns][]mark
 
 func (t timeline) paint(l *lane, m mark, from, to time.Duration) {
 	for c := t.column(from); c <= t.column(max(from, to-1)); c++ {
-		l[c] = max(l[c], m)
+		if m != down || !slices.Contains(l[c], down) {
+			l[c] = append(l[c], m)
+			slices.SortFunc(l[c], func(a, b mark) int { return int(b - a) })
+		}
 	}
+}
+
+// rows draws the lane. The first row has every column, and the others only the further marks.
+func (l *lane) rows() []string {
+	rows := []string{strings.Repeat(symbols[healthy:healthy+1], columns)}
+	for c, marks := range l {
+		for i, m := range marks {
+			if i == len(rows) {
+				rows = append(rows, strings.Repeat(" ", columns))
+			}
+			rows[i] = rows[i][:c] + symbols[m:m+1] + rows[i][c+1:]
+		}
+	}
+	return rows
 }
 
 func writeTimeline(w io.Writer, r *result.Result, seen *sim.Recording) {
@@ -56,14 +74,12 @@ func writeTimeline(w io.Writer, r *result.Result, seen *sim.Recording) {
 	Row(w, "Phase", t.ruler(starts, func(i int) string { return names[i] }))
 	Row(w, "Time", t.ruler(starts, func(i int) string { return fmt.Sprintf("%.0fs", starts[i].Seconds()) }))
 
-	var used [len(symbols)]bool
+	drawn, overlaps := "", 0
 	writeLane := func(label string, l lane) {
-		var text strings.Builder
-		for _, m := range l {
-			used[m] = true
-			text.WriteByte(symbols[m])
+		for i, row := range l.rows() {
+			Row(w, label, row)
+			label, drawn, overlaps = "", drawn+row, overlaps+i
 		}
-		Row(w, label, text.String())
 	}
 	for node := 1; node <= r.Plan.Cluster.Nodes; node++ {
 		l := t.faults(seen, func(o chaos.Outcome) bool { return slices.Contains(o.Nodes, node) && !o.Fault.Kind.OnStore() })
@@ -86,11 +102,14 @@ func writeTimeline(w io.Writer, r *result.Result, seen *sim.Recording) {
 	}
 	var legend []string
 	for m := range mark(len(symbols)) {
-		if used[m] {
+		if strings.Contains(drawn, symbols[m:m+1]) {
 			legend = append(legend, fmt.Sprintf("%c = %s", symbols[m], markNames[m]))
 		}
 	}
 	Item(w, "", strings.Join(legend, ", "))
+	if overlaps > 0 {
+		Row(w, "", "Faults that overlap are stacked below their node.")
+	}
 	Row(w, "", "Faults end where heal starts, and producers stop where read does.")
 }
 

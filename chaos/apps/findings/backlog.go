@@ -237,7 +237,7 @@ func (x *index) explainBacklog(s *subscription, stuck []*stored) traffic.Finding
 	}
 	stall := x.newStall(r, s.members, s.group)
 	finding := traffic.Finding{
-		Kind: ConsumerStuck, At: r.producedAt(), Count: len(stuck),
+		Kind: ConsumerStuck, At: r.producedAt(), Records: nameEach(stuck, (*stored).name),
 		Text:   fmt.Sprintf("group %s stopped consuming %s, and never %s %s (%s)", s.group, s.topic.name, verb, r, r.content),
 		Advice: stall.advice(), Story: x.briefStory(nil, []*stored{r}, stall.steps...),
 	}

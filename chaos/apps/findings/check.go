@@ -1,6 +1,6 @@
 // Package findings reports what went wrong with the records of a user's program, and tells the story
 // of a single record. It works only on a [traffic.Log], so it serves simulations and real clusters
-// alike. docs/findings.md defines each check.
+// alike. docs/services.md defines each check.
 //
 // A false alarm is worse than a missing check. What a correct program may do is at most a warning,
 // and what the log cannot prove is not reported.

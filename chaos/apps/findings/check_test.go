@@ -44,8 +44,8 @@ func runPipelineCases(t *testing.T, pipelines []chaos.Pipeline, backlogs bool, c
 				if want := !slices.Contains(failing, f.Kind); f.Warning != want {
 					t.Errorf("%s has Warning %t, want %t", f.Kind, f.Warning, want)
 				}
-				if f.Kind != NotChecked && (f.Advice == "" || f.Count == 0 || len(f.Story) == 0 || len(f.Story) > briefStepsMax) {
-					t.Errorf("got %+v, want advice, a count and a story of 1 to %d steps", f, briefStepsMax)
+				if f.Kind != NotChecked && (f.Advice == "" || len(f.Records) == 0 || len(f.Story) == 0 || len(f.Story) > briefStepsMax) {
+					t.Errorf("got %+v, want advice, its records and a story of 1 to %d steps", f, briefStepsMax)
 				}
 			}
 			var out strings.Builder

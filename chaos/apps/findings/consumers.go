@@ -45,7 +45,7 @@ func (x *index) checkCommits(t *topic) (found []traffic.Finding) {
 		r := earliest(skipped)
 		commit := r.commitPast(func(c *traffic.Commit) bool { return c.Group == group })
 		found = append(found, traffic.Finding{
-			Kind: CommitSkipped, At: commit.Sent, Client: commit.Client, Count: len(skipped),
+			Kind: CommitSkipped, At: commit.Sent, Client: commit.Client, Records: nameEach(skipped, (*stored).name),
 			Text: fmt.Sprintf("%s committed offset %d for group %s, but no member ever fetched %s (%s)",
 				commit.Client, commit.Offset, group, r, r.content),
 			Advice: x.adviseOnSkip(r, commit), Story: x.briefStory(nil, []*stored{r}),
@@ -112,7 +112,7 @@ func (x *index) checkAbortedReads(t *topic) []traffic.Finding {
 	r := earliest(read)
 	fetch := r.uncommittedFetch()
 	return []traffic.Finding{{
-		Kind: AbortedRead, Warning: true, At: fetch.Answered, Client: fetch.Client, Count: len(read),
+		Kind: AbortedRead, Warning: true, At: fetch.Answered, Client: fetch.Client, Records: nameEach(read, (*stored).name),
 		Text:   fmt.Sprintf("%s fetched %s (%s), whose transaction was never committed", fetch.Client, r, r.content),
 		Advice: x.advise(fetch.Client, readCommitted), Story: x.briefStory(nil, []*stored{r}),
 	}}

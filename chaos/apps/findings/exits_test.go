@@ -92,7 +92,7 @@ func TestCommittedRecordIsLostOnceNoInstanceIsLeft(t *testing.T) {
 	r.Stopped = r.now + time.Second
 	r.wantReport(t, pipelines, "had not caught up")
 	r.giveUp("app", "app-2")
-	if f := r.wantLoss(t, pipelines); f.Count != 1 || !strings.Contains(f.Text, `key "b"`) {
-		t.Errorf("got %q for %d records, want only the committed one", f.Text, f.Count)
+	if f := r.wantLoss(t, pipelines); len(f.Records) != 1 || !strings.Contains(f.Text, `key "b"`) {
+		t.Errorf("got %q for %d records, want only the committed one", f.Text, len(f.Records))
 	}
 }

@@ -3,6 +3,7 @@ package findings
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,13 +15,14 @@ import (
 
 // Summary returns what a finding is about, in one line and without its kind.
 func Summary(f traffic.Finding) string {
-	if f.Count > 1 {
-		return fmt.Sprintf("%s (the first of %d records)", f.Text, f.Count)
+	if len(f.Records) > 1 {
+		return fmt.Sprintf("%s (the first of %d records)", f.Text, len(f.Records))
 	}
 	return f.Text
 }
 
-// Print writes the warnings with their advice, and then the other findings with their story too.
+// Print writes the warnings with their advice, and then the other findings with their story and their
+// records too.
 func Print(w io.Writer, found []traffic.Finding) {
 	for _, f := range found {
 		if f.Warning {
@@ -32,10 +34,40 @@ func Print(w io.Writer, found []traffic.Finding) {
 		if !f.Warning {
 			fmt.Fprintf(w, "%s: %s\n", f.Kind, Summary(f))
 			PrintStory(w, f.Story)
+			printRecords(w, f.Records)
 			PrintAdvice(w, f)
 		}
 	}
 }
+
+// printedRecordsMax is how many of a finding's records are printed: as many as an input has by default.
+const printedRecordsMax = 100
+
+func printRecords(w io.Writer, names []string) {
+	if len(names) < 2 {
+		return
+	}
+	items := slices.Clone(names[:min(len(names), printedRecordsMax)])
+	if more := len(names) - len(items); more > 0 {
+		items = append(items, fmt.Sprintf("and %d more, which --report lists", more))
+	}
+	for i := range len(items) - 1 {
+		items[i] += ","
+	}
+	printItems(w, "    affected:", items)
+}
+
+// nameEach returns the name of each record.
+func nameEach[T any](records []T, name func(T) string) (names []string) {
+	for _, r := range records {
+		names = append(names, name(r))
+	}
+	return names
+}
+
+func (r *stored) name() string { return fmt.Sprintf("%s (%s)", r, r.content) }
+
+func (s *send) name() string { return s.content.String() }
 
 // adviceWidth is the number of columns at which advice is wrapped.
 const adviceWidth = 100
@@ -45,11 +77,15 @@ func PrintAdvice(w io.Writer, f traffic.Finding) { PrintWrapped(w, "    advice:"
 
 // PrintWrapped writes a text to the right of a label, unless the text is empty.
 func PrintWrapped(w io.Writer, label, text string) {
-	if text == "" {
-		return
+	if text != "" {
+		printItems(w, label, strings.Fields(text))
 	}
+}
+
+// printItems writes items to the right of a label, and breaks lines only between them.
+func printItems(w io.Writer, label string, items []string) {
 	line := label
-	for word := range strings.FieldsSeq(text) {
+	for _, word := range items {
 		if len(line)+1+len(word) > adviceWidth {
 			fmt.Fprintln(w, line)
 			line = strings.Repeat(" ", len(label))

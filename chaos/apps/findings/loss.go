@@ -28,14 +28,14 @@ func (x *index) checkLoss(t *topic) (found []traffic.Finding) {
 	if len(byProgram) > 0 {
 		s := byProgram[0]
 		found = append(found, traffic.Finding{
-			Kind: AcknowledgedLost, At: s.Sent, Client: s.Client, Count: len(byProgram), Text: describeLoss(s),
+			Kind: AcknowledgedLost, At: s.Sent, Client: s.Client, Records: nameEach(byProgram, (*send).name), Text: describeLoss(s),
 			Advice: x.adviseOnLoss(s), Story: x.briefStory(s.attempts(), nil),
 		})
 	}
 	if len(byCluster) > 0 {
 		s := byCluster[0]
 		found = append(found, traffic.Finding{
-			Kind: ClusterLost, Warning: true, At: s.Sent, Count: len(byCluster), Text: describeLoss(s),
+			Kind: ClusterLost, Warning: true, At: s.Sent, Records: nameEach(byCluster, (*send).name), Text: describeLoss(s),
 			Advice: "This is not the program's doing: the faults destroyed every replica that had the record, or a broker has a bug. " +
 				"A topic needs three replicas and min.insync.replicas=2 to survive the loss of one.",
 			Story: x.briefStory(s.attempts(), nil), Lost: lostRecords(t, byCluster),

@@ -57,7 +57,8 @@ func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
 		}
 	}
 	var late, early *delivery
-	compared, count, arrived := 0, 0, map[*delivery]bool{}
+	var overtaken []string
+	compared, arrived := 0, map[*delivery]bool{}
 	for _, target := range f.targets[0].topic.partitions {
 		highest := map[*partition]*delivery{} // by source partition
 		for _, r := range target.committed {
@@ -75,7 +76,8 @@ func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
 				if ahead == nil || ahead.input.offset < d.input.offset {
 					highest[d.input.partition] = d
 				} else if !ahead.outputs[len(ahead.outputs)-1].follows(r) && !slices.Contains(items[i+1:], f.itemOf[ahead.input]) {
-					if count++; late == nil || byTime(r, late.outputs[0]) < 0 {
+					overtaken = append(overtaken, f.describe(it))
+					if late == nil || byTime(r, late.outputs[0]) < 0 {
 						late, early = d, ahead
 					}
 				}
@@ -85,7 +87,7 @@ func (x *index) checkOrder(f *flow) (_ *traffic.Finding, unknown string) {
 	switch {
 	case late != nil:
 		finding := x.explainOrder(f, late, early)
-		finding.Kind, finding.Count = PipelineReordered, count
+		finding.Kind, finding.Records = PipelineReordered, overtaken
 		return &finding, ""
 	case compared == 0:
 		return nil, fmt.Sprintf("no two records of one partition of %s could be identified in one partition of %s; in-order needs unique IDs, or values that are copied unchanged", f.From, f.To)

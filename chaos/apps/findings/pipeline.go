@@ -136,7 +136,7 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 	switch {
 	case len(missing) > 0:
 		finding := x.explainMissing(f, earliest(missing))
-		finding.Kind, finding.Count = PipelineMissing, len(missing)
+		finding.Kind, finding.Records = PipelineMissing, nameEach(missing, func(r *stored) string { return f.describe(f.itemOf[r]) })
 		x.addExitOfCarrier(&finding, f, earliest(missing))
 		finding.Advice += describeOtherCause(missing)
 		return &finding, ""
@@ -155,17 +155,16 @@ func (x *index) checkDelivery(f *flow) (_ *traffic.Finding, unknown string) {
 
 // checkDuplicates finds the IDs that have more outputs than inputs.
 func (x *index) checkDuplicates(f *flow) *traffic.Finding {
-	var first *item
-	count := 0
+	var duplicated []*item
 	for _, it := range f.items {
-		if extra := len(it.outputs) - len(it.inputs) - f.unaccepted(it) - it.forwardedTombstones(); extra > 0 {
-			first, count = cmp.Or(first, it), count+extra
+		if len(it.outputs) > len(it.inputs)+f.unaccepted(it)+it.forwardedTombstones() {
+			duplicated = append(duplicated, it)
 		}
 	}
-	if first == nil {
+	if len(duplicated) == 0 {
 		return nil
 	}
-	finding := x.explainDuplicate(f, first)
-	finding.Kind, finding.Count = PipelineDuplicate, count
+	finding := x.explainDuplicate(f, duplicated[0])
+	finding.Kind, finding.Records = PipelineDuplicate, nameEach(duplicated, f.describe)
 	return &finding
 }

@@ -90,7 +90,7 @@ func (x *index) checkRetries(t *topic) (found []traffic.Finding) {
 		}
 		copies := s.copies()
 		if len(copies) > 1 {
-			duplicate.Count, duplicated = duplicate.Count+1, s
+			duplicate.Records, duplicated = append(duplicate.Records, s.name()), s
 		}
 		if len(copies) == 0 {
 			continue
@@ -99,9 +99,11 @@ func (x *index) checkRetries(t *topic) (found []traffic.Finding) {
 		if later := lowest[in]; later == nil || r.offset < later.offset {
 			lowest[in] = r
 		} else if s.stored == nil {
-			reordered.Count, delayed, overtaking = reordered.Count+1, r, later
+			reordered.Records, delayed, overtaking = append(reordered.Records, s.name()), r, later
 		}
 	}
+	slices.Reverse(duplicate.Records)
+	slices.Reverse(reordered.Records)
 	if s := duplicated; s != nil {
 		copies := s.copies()
 		duplicate.At, duplicate.Client = copies[1].producedAt(), s.Client

@@ -23,7 +23,7 @@ func Add(run *reports.Run, log *traffic.Log, findings []traffic.Finding) {
 	}
 	var failures []reports.Violation
 	for _, f := range findings {
-		v := reports.Violation{Kind: f.Kind, At: at(f.At), Where: f.Client, Words: f.Text, Advice: f.Advice, Records: f.Count, Evidence: evidence(f.Story)}
+		v := reports.Violation{Kind: f.Kind, At: at(f.At), Where: f.Client, Words: f.Text, Advice: f.Advice, Records: len(f.Records), Affected: f.Records, Evidence: evidence(f.Story)}
 		if f.At == 0 {
 			v.At = reports.Never
 		}

@@ -81,7 +81,7 @@ func TestPageExplainsFindings(t *testing.T) {
 	story := []traffic.Step{{At: 4 * s, Machine: "app-2", Text: "commits offset 1 of orders-0 for group billing"}, {At: 5 * s, Text: "kill app-2", Fault: true}}
 	run := reports.Run{Title: "Seed 1", Verdict: reports.Fail, Length: 10e6, Violations: []reports.Violation{{Kind: "app-died", At: 9e6}, {Kind: "pipeline-missing"}}}
 	Add(&run, handover(), []traffic.Finding{
-		{Kind: "pipeline-missing", At: 4 * s, Client: "app-2", Count: 3, Text: "key <b>a</b> is missing", Advice: "commit after the output", Story: story},
+		{Kind: "pipeline-missing", At: 4 * s, Client: "app-2", Records: []string{"order-1", "order-2", "order-3"}, Text: "key <b>a</b> is missing", Advice: "commit after the output", Story: story},
 		{Kind: "retry-duplicate", Warning: true, Text: "stored twice", Advice: "enable idempotence"},
 	})
 	run.Story = Story("order-7", story)
@@ -94,7 +94,7 @@ func TestPageExplainsFindings(t *testing.T) {
 	var page bytes.Buffer
 	testutil.Must(t, reports.Write(&page, run))
 	visible, _, _ := strings.Cut(page.String(), `<script type="application/json"`)
-	for _, want := range []string{"key &lt;b&gt;a&lt;/b&gt; is missing (3 records", "commit after the output", "enable idempotence", "Followed record: order-7", "commits offset 1", "<td>billing</td>"} {
+	for _, want := range []string{"key &lt;b&gt;a&lt;/b&gt; is missing (3 records", "<li>order-3</li>", "commit after the output", "enable idempotence", "Followed record: order-7", "commits offset 1", "<td>billing</td>"} {
 		if !strings.Contains(visible, want) {
 			t.Errorf("the page does not show %q", want)
 		}

@@ -8,12 +8,12 @@ import (
 
 // A Finding is something wrong that happened to a program's records.
 type Finding struct {
-	Kind   string // for example "acknowledged-lost" or "pipeline-duplicate"
-	At     time.Duration
-	Client string // the instance that is responsible; may be empty
-	Count  int    // the number of affected records
-	Text   string // what happened to the first of them
-	Advice string // the client setting or change that prevents it
+	Kind    string // for example "acknowledged-lost" or "pipeline-duplicate"
+	At      time.Duration
+	Client  string   // the instance that is responsible; may be empty
+	Records []string // names each affected record
+	Text    string   // what happened to the first of them
+	Advice  string   // the client setting or change that prevents it
 	// Warning is set if a correct program may behave in this way, so the run does not fail.
 	Warning bool
 	Story   []Step // of the first affected record

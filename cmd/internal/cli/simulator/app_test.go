@@ -47,6 +47,7 @@ func TestSavedPlanKeepsItsAppUnlessFlagsOverrideIt(t *testing.T) {
 	replay := func(args ...string) *chaos.App {
 		o := withAppFlags(t, args...)
 		o.planFile = name
+		testutil.Must(t, o.read(&pflag.FlagSet{}))
 		plan, err := o.plan()
 		testutil.Must(t, err)
 		return plan.App
@@ -70,6 +71,7 @@ func TestAppRunsWithTheSettingsOfAPlanFile(t *testing.T) {
 	testutil.Must(t, os.WriteFile(o.planFile, []byte(`{"odradek_plan": 1, "seed": 1, "phases": {"calm": "4s", "faults": "9s", "heal": "6s", "read": "4s"},
 		"cluster": {"nodes": 3, "topics": [{"name": "t", "partitions": 1, "replication_factor": 3}], "config": {"min.insync.replicas": "1",
 		"default.replication.factor": "2", "offsets.topic.replication.factor": "1", "group.max.size": "5"}}}`), 0o644))
+	testutil.Must(t, o.read(&pflag.FlagSet{}))
 	described, err := o.basePlan()
 	testutil.Must(t, err)
 	plan, err := o.plan()
@@ -129,7 +131,7 @@ func TestAppFlagErrors(t *testing.T) {
 
 func TestAppCampaignShowsAssertionsInsteadOfProbes(t *testing.T) {
 	var out bytes.Buffer
-	printSimulation(&out, 2, &result.Result{
+	(&simOptions{}).printSimulation(&out, 2, &result.Result{
 		Plan: chaos.Plan{App: &chaos.App{}}, Verdict: verdict.Fail, Violations: []result.Violation{{Kind: "always", Words: `"paid once" is false`}},
 	}, nil)
 	o := withAppFlags(t, "--app", "my app", "--app-arg", "it's")

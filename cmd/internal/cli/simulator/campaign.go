@@ -46,7 +46,7 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 	}
 	examples, judged := findingExamples{}, coverageTotals{}
 	c.Done = func(seed uint64, r *result.Result, err error) bool {
-		printSimulation(out, seed, r, err)
+		o.printSimulation(out, seed, r, err)
 		o.addToJUnit(seed, r, err)
 		examples.add(r)
 		judged.add(r)
@@ -78,8 +78,11 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 
 // newCampaign returns a campaign over a range of seeds, configured by the flags.
 func (o *simOptions) newCampaign(first, last uint64, program *host.Program) sim.Campaign {
-	draw := func(seed uint64, total time.Duration) chaos.Plan {
-		plan, _ := o.app.apply(o.generatePlan(seed, total)) // The simulation reports an invalid plan.
+	base := *o // o.junit changes during the runs
+	draw := func(seed uint64, _ time.Duration) chaos.Plan {
+		one := base
+		one.seed = seed
+		plan, _ := one.plan() // The simulation reports an invalid plan.
 		return plan
 	}
 	return sim.Campaign{
@@ -88,8 +91,9 @@ func (o *simOptions) newCampaign(first, last uint64, program *host.Program) sim.
 	}
 }
 
-// printSimulation reports a simulation of a campaign that did not pass.
-func printSimulation(out io.Writer, seed uint64, r *result.Result, err error) {
+// printSimulation reports a simulation of a campaign that did not pass. With a plan file, it also
+// reports a permitted loss, which many generated plans provoke on purpose.
+func (o *simOptions) printSimulation(out io.Writer, seed uint64, r *result.Result, err error) {
 	switch {
 	case err != nil:
 		fmt.Fprintf(out, "seed=%d has no outcome: %v\n", seed, err)
@@ -102,15 +106,17 @@ func printSimulation(out io.Writer, seed uint64, r *result.Result, err error) {
 		if r.Plan.App != nil {
 			printAppViolations(out, r)
 		}
+	case o.planFile != "" && len(r.Lost()) > 0:
+		fmt.Fprintf(out, "seed=%d verdict=%s%s\n", seed, r.Verdict, verdict.LostField(len(r.Lost())))
 	}
 }
 
 // summarize prints a campaign's summary and returns its exit status. If inconclusive is set, a
 // campaign without failures exits with "unknown" instead of "pass".
 func (o *simOptions) summarize(out io.Writer, tally *campaign.Tally, inconclusive bool) error {
-	// Scenarios and migrations target specific states, and an app uses only a part of the broker, so
-	// they need not reach every probe.
-	generated := o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp && !o.mergesChaos
+	// Plan files, scenarios and migrations target specific states, and an app uses only a part of the
+	// broker, so they need not reach every probe.
+	generated := o.planFile == "" && o.scenario == "" && !o.migration && !o.tiered && o.app.source == "" && !o.mergesApp && !o.mergesChaos
 	if o.summarizes(out) {
 		o.printCampaignSummary(out, tally, generated)
 	} else {

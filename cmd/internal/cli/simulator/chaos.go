@@ -21,10 +21,10 @@ import (
 
 // chaosOptions are the flags of `odradek chaos`.
 type chaosOptions struct {
+	planFlag
 	seed        uint64
 	length      time.Duration
 	nodes       int
-	planFile    string
 	scenario    string
 	historyFile string
 	dir         string
@@ -61,7 +61,7 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	flags.DurationVar(&o.length, "for", chaos.RunDefault, fmt.Sprintf("duration of the run, %v at least", chaos.RunMin))
 	flags.IntVar(&o.jobs, "jobs", 1, "number of --seeds or incidents to run in parallel, for which --checklist chooses 4 or more if it can; the programs must use {port} and {dir} instead of fixed ports and files")
 	flags.IntVar(&o.nodes, "nodes", 0, "number of nodes; uses the first seed, from --seed on, whose plan has this many; 0: as in the seed's plan")
-	flags.StringVar(&o.planFile, "plan", "", "read the plan from this file instead of generating it from the seed")
+	o.planFlag.register(flags)
 	scenarioFlag(flags, &o.scenario)
 	flags.StringVar(&o.historyFile, "history", "", "write the clients' history to this file (for odradek check)")
 	flags.StringVar(&o.dir, "dir", "", "directory for the data and logs of nodes and instances, which are kept (default: a temporary one, removed after a pass)")
@@ -77,7 +77,6 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 	for _, other := range []string{"plan", "for", "nodes", "target"} {
 		command.MarkFlagsMutuallyExclusive("scenario", other)
 	}
-	command.MarkFlagsMutuallyExclusive("seed", "plan")
 	command.MarkFlagsMutuallyExclusive("for", "plan")
 	command.MarkFlagsMutuallyExclusive("nodes", "plan")
 	command.RunE = func(command *cobra.Command, args []string) error {
@@ -88,6 +87,9 @@ func chaosCommand(serde external.Serde) *cobra.Command {
 			return err
 		}
 		if err := o.checkJobs(); err != nil {
+			return err
+		}
+		if err := o.planFlag.read(flags); err != nil {
 			return err
 		}
 		if o.app.file != nil {
@@ -116,7 +118,7 @@ const seedSearchMax = 10_000
 
 func (o *chaosOptions) plan() (chaos.Plan, error) {
 	if o.planFile != "" {
-		file := simOptions{planFile: o.planFile, app: o.app.appOptions}
+		file := simOptions{planFlag: o.planFlag, seed: o.seed, app: o.app.appOptions}
 		plan, err := file.plan()
 		if o.dropped = file.dropped; err == nil {
 			err = o.offer(plan).Check(plan)

@@ -1,7 +1,6 @@
 package simulator
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,6 @@ import (
 	"odradek/chaos/proc"
 	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
-	"odradek/reports"
 	"odradek/sim/incidents"
 	"odradek/sim/page"
 	"odradek/sim/services"
@@ -49,7 +47,7 @@ func (a *chaosAppOptions) register(command *cobra.Command) {
 	flags.StringVar(&a.reportFile, "report", "", "write an HTML page that shows the run of --app, --services or --control to this file")
 	flags.IntVar(&a.port, "port", 0, "port of 127.0.0.1 that also reaches the cluster of --app or --services, such as 9092 for a program with a fixed address; 0: none")
 	flags.StringVar(&a.seeds, "seeds", "", "run --app, --services or --control with each of these seeds: A..B, both included")
-	for _, other := range []string{"seed", "plan", "nodes", "report", "history"} {
+	for _, other := range []string{"seed", "nodes", "report", "history"} {
 		command.MarkFlagsMutuallyExclusive("seeds", other)
 	}
 	for _, other := range []string{"target", "hosts", "history"} {
@@ -135,10 +133,8 @@ func (o *chaosOptions) appPlan() (chaos.Plan, error) {
 
 // runAppOnce runs one plan, and prints its result.
 func (o *chaosOptions) runAppOnce(ctx context.Context, out io.Writer, options proc.AppOptions) (_ *result.Result, err error) {
-	if o.planFile == "" { // A file may be a pipe, which can be read only once.
-		if options.Plan, err = o.appPlan(); err != nil {
-			return nil, err
-		}
+	if options.Plan, err = o.appPlan(); err != nil {
+		return nil, err
 	}
 	var reportFile *os.File
 	if o.app.reportFile != "" {
@@ -203,13 +199,12 @@ func (o *chaosOptions) writeAppPage(to io.Writer, r *result.Result, notes []stri
 	if follow := o.app.follow; follow.set {
 		run.Story = report.Story(follow.String(), findings.Follow(r.Traffic, follow.selector))
 	}
-	out := bufio.NewWriter(to)
-	return errors.Join(reports.Write(out, run), out.Flush())
+	return o.writePage(to, run, r.Plan)
 }
 
 // repeatCommand returns the command line that runs the same programs under the same faults.
 func (o *chaosOptions) repeatCommand(seed uint64) string {
-	selection := simOptions{planFile: o.planFile, scenario: o.scenario, length: o.length}
+	selection := simOptions{planFlag: o.planFlag, scenario: o.scenario, length: o.length}
 	words := programPath() + " chaos " + selection.selectionFlags(seed)
 	if o.hosts {
 		words += " --hosts"

@@ -16,7 +16,6 @@ import (
 	"odradek/chaos/driver"
 	"odradek/chaos/proc"
 	"odradek/chaos/result"
-	"odradek/reports"
 	"odradek/sim"
 	"odradek/sim/page"
 )
@@ -99,7 +98,7 @@ func (o *chaosOptions) explainDriven(out io.Writer, options proc.Options, result
 		}
 		fmt.Fprintf(out, "the violations with their events: %s\n", name)
 	}
-	return errors.Join(reports.Write(&html, run), writeOptional(o.app.reportFile, html.Bytes()))
+	return errors.Join(o.writePage(&html, run, r.Plan), writeOptional(o.app.reportFile, html.Bytes()))
 }
 
 // writeOptional writes the file of a flag, unless that is empty.

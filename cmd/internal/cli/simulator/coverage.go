@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"odradek/broker/base/quote"
 	"odradek/chaos"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/reports"
@@ -94,6 +95,8 @@ func (o *simOptions) coverageCommand() string {
 	flags := "--seeds " + o.seeds
 	if o.seeds == "" {
 		flags = o.selectionFlags(o.seed)
+	} else if o.planFile != "" {
+		flags = "--plan " + quote.Shell(o.planFile) + " " + flags
 	} else if o.length != chaos.RunDefault {
 		flags += " --for " + o.length.String()
 	}

@@ -44,7 +44,7 @@ func (o *simOptions) runDistributed(command *cobra.Command, program *host.Progra
 		c.Shard, c.Known = part, known
 		var publishErr error
 		c.Done = func(seed uint64, r *result.Result, err error) bool {
-			printSimulation(out, seed, r, err)
+			o.printSimulation(out, seed, r, err)
 			o.addToJUnit(seed, r, err)
 			examples.add(r)
 			publishErr = publish(campaign.RecordOf(seed, r, err))

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"odradek/broker/base/testutil"
 	"odradek/chaos/apps/traffic"
 	"odradek/chaos/result"
@@ -21,6 +23,7 @@ func TestExpectIsStoredInThePlanAndInReplayCommands(t *testing.T) {
 	_, name := savePlan(t, o)
 	replay := withAppFlags(t, "--app", ".")
 	replay.planFile = name
+	testutil.Must(t, replay.read(&pflag.FlagSet{}))
 	if got := replay.pipelines(); len(got) != 1 || got[0].String() != want {
 		t.Errorf("the saved plan has the pipelines %v, want %s", got, want)
 	}

@@ -46,6 +46,7 @@ func TestSelectionFlags(t *testing.T) {
 		"--seed 9 --for 45s": {length: 45 * time.Second},
 		"--plan p.json":      {length: chaos.RunDefault, planFile: "p.json"},
 
+		"--plan p.json --seed 9":         {length: chaos.RunDefault, planFile: "p.json", reseeds: true},
 		"--scenario power-loss --seed 9": {length: chaos.RunDefault, scenario: "power-loss"},
 	} {
 		if got := o.selectionFlags(9); got != want {
@@ -69,5 +70,5 @@ func TestPlanFileInAnyEncoding(t *testing.T) {
 	if err := chaos.WritePlan(&plan, chaos.Standard(1, time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	clitest.CheckEncodings(t, plan.String(), func(name string) (chaos.Plan, error) { return (&simOptions{planFile: name}).plan() })
+	clitest.CheckEncodings(t, plan.String(), planOfFile)
 }

@@ -18,13 +18,14 @@ import (
 	"odradek/sim/shrink"
 )
 
-// shrinkPlan minimizes a failing plan and writes the result to a file. It returns nil without
-// --shrink, or if the simulation did not fail.
+// shrinkPlan minimizes a plan and writes the result to a file. It returns nil without --shrink, or if
+// the simulation neither failed nor lost records.
 func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, failing *result.Result) (*shrink.Outcome, error) {
-	if !o.shrink || failing.Verdict != verdict.Fail {
+	goal, ok := shrink.GoalOf(failing)
+	if !o.shrink || !ok {
 		return nil, nil
 	}
-	progress, done := shrinkProgress(command.ErrOrStderr(), cmp.Or(o.shrinkRuns, shrink.RunsMax))
+	progress, done := shrinkProgress(command.ErrOrStderr(), goal, cmp.Or(o.shrinkRuns, shrink.RunsMax))
 	search := &shrink.Search{
 		Failing: failing, Jobs: o.jobs, RunsMax: o.shrinkRuns,
 		Run: func(plan chaos.Plan) (*result.Result, error) {
@@ -49,9 +50,9 @@ func (o *simOptions) shrinkPlan(command *cobra.Command, options sim.Options, fai
 
 // shrinkProgress announces a search, and returns its progress with the callback that advances it.
 // A search prints nothing else for minutes, so a file or pipe gets a line every few simulations.
-func shrinkProgress(out io.Writer, runsMax int) (*cmdutil.Progress, func(runs int, left chaos.Plan)) {
+func shrinkProgress(out io.Writer, goal shrink.Goal, runsMax int) (*cmdutil.Progress, func(runs int, left chaos.Plan)) {
 	const runsPerLine = 5
-	fmt.Fprintf(out, "the run fails; shrinking its plan with up to %d simulations\n", runsMax)
+	fmt.Fprintf(out, "the run %s; shrinking its plan with up to %d simulations\n", goal.Symptom(), runsMax)
 	p, done := cmdutil.NewProgress(out, runsMax), 0
 	return p, func(runs int, left chaos.Plan) {
 		p.Step()
@@ -63,14 +64,14 @@ func shrinkProgress(out io.Writer, runsMax int) (*cmdutil.Progress, func(runs in
 
 // notShrunkReason explains why --shrink did nothing.
 func (o *simOptions) notShrunkReason(v verdict.Verdict) string {
-	words := fmt.Sprintf("nothing to shrink: the verdict is %s, and only a plan that fails can be made smaller", v)
+	words := fmt.Sprintf("nothing to shrink: the verdict is %s, and only a plan that fails or loses records can be made smaller", v)
 	if o.writePlan != "" {
 		words += fmt.Sprintf("; %s was not written", o.writePlan)
 	}
 	return words
 }
 
-// replayShrunkCommand returns the command line that replays the minimized plan.
-func (o *simOptions) replayShrunkCommand() string {
-	return fmt.Sprintf("%s sim --plan %s%s%s", programPath(), quote.Shell(o.shrunkPlanFile), o.guestFlag(), o.app.sourceFlag())
+// planCommand returns the command line that replays a saved plan.
+func (o *simOptions) planCommand(file string) string {
+	return fmt.Sprintf("%s sim --plan %s%s%s", programPath(), quote.Shell(file), o.guestFlag(), o.app.sourceFlag())
 }

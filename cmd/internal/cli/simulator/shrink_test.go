@@ -8,6 +8,7 @@ import (
 	"odradek/chaos"
 	"odradek/chaos/result"
 	"odradek/linearizability/verdict"
+	"odradek/sim/shrink"
 )
 
 // --shrink explains why a passing run is not shrunk. The last line and the exit code are unchanged.
@@ -29,11 +30,11 @@ func TestShrinkExplainsPassingRun(t *testing.T) {
 
 func TestShrinkReportsProgressWithoutATerminal(t *testing.T) {
 	var out bytes.Buffer
-	_, done := shrinkProgress(&out, 40)
+	_, done := shrinkProgress(&out, shrink.Goal{Kind: "unseen"}, 40)
 	for runs := 1; runs <= 6; runs++ {
 		done(runs, chaos.Plan{Schedule: make(chaos.Schedule, 3)})
 	}
-	want := "the run fails; shrinking its plan with up to 40 simulations\nshrinking: 5 simulations done, faults left: 3\n"
+	want := "the run fails with unseen; shrinking its plan with up to 40 simulations\nshrinking: 5 simulations done, faults left: 3\n"
 	if out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}

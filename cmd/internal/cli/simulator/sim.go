@@ -32,42 +32,43 @@ import (
 
 // simOptions are the flags of `odradek sim`.
 type simOptions struct {
-	seed                           uint64
-	seeds                          string
-	length                         time.Duration
-	standard, migration, tiered    bool
-	scenario                       string
-	scenarioPlan                   scenarios.Scenario // looked up from scenario
-	planFile, traceFile, guestFile string
-	oldGuestFile                   string
-	oldGuest                       *host.Program
-	historyFile, logFile           string
-	logLevel                       slog.Level
-	requestsFile                   string
-	reportFile                     string
-	writePlan                      string
-	jobs                           int
-	rerun                          float64
-	app                            appOptions
-	at                             atOptions
-	view                           viewFlag
-	follow                         followFlag
-	shard, resultsFile             string
-	junit                          junitReport
-	mergeFiles                     []string
-	mergesApp                      bool   // the merged results are those of an app
-	mergesChaos                    bool   // the merged results are those of real processes
-	topic                          string // of a distributed campaign
-	topicServers                   *[]string
-	explore                        int
-	exploreDir                     string
-	shrink                         bool
-	shrinkRuns                     int
-	why                            whyOptions
-	dropped                        []string // the parts of a plan file or scenario that the app replaces
-	shrunkPlanFile                 string   // set once the minimized plan is written
-	coverageDir                    string
-	coverage                       *coverage.Campaign // nil without --coverage
+	seed                        uint64
+	seeds                       string
+	length                      time.Duration
+	standard, migration, tiered bool
+	scenario                    string
+	scenarioPlan                scenarios.Scenario // looked up from scenario
+	planFlag
+	traceFile, guestFile string
+	oldGuestFile         string
+	oldGuest             *host.Program
+	historyFile, logFile string
+	logLevel             slog.Level
+	requestsFile         string
+	reportFile           string
+	writePlan            string
+	jobs                 int
+	rerun                float64
+	app                  appOptions
+	at                   atOptions
+	view                 viewFlag
+	follow               followFlag
+	shard, resultsFile   string
+	junit                junitReport
+	mergeFiles           []string
+	mergesApp            bool   // the merged results are those of an app
+	mergesChaos          bool   // the merged results are those of real processes
+	topic                string // of a distributed campaign
+	topicServers         *[]string
+	explore              int
+	exploreDir           string
+	shrink               bool
+	shrinkRuns           int
+	why                  whyOptions
+	dropped              []string // the parts of a plan file or scenario that the app replaces
+	shrunkPlanFile       string   // set once the minimized plan is written
+	coverageDir          string
+	coverage             *coverage.Campaign // nil without --coverage
 }
 
 func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Command {
@@ -80,6 +81,7 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 			"  odradek sim --seeds 1..200 --jobs 2\n" +
 			"  odradek sim --seeds 1..60 --coverage /tmp/coverage\n" +
 			"  odradek sim --scenario power-loss\n" +
+			"  odradek sim --plan incident.json --seeds 1..10\n" +
 			"  odradek sim --services services.yaml --checklist --junit /tmp/incidents.xml\n" +
 			"  odradek sim --explore 200 --explore-dir /tmp/explored",
 		Args: cobra.NoArgs,
@@ -93,16 +95,16 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	flags.BoolVar(&o.migration, "migration", false, "add a second cluster and run a full migration for every seed: mirror, pause, switch, switch back; needs --for 60s or more")
 	scenarioFlag(flags, &o.scenario)
 	list := flags.Bool("list-scenarios", false, "list the names for --scenario, and run nothing")
-	flags.StringVar(&o.planFile, "plan", "", "read the plan from this file instead of generating it from the seed")
-	flags.StringVar(&o.writePlan, "write-plan", "", "write the plan to this file; with --shrink, the smallest failing plan")
-	flags.BoolVar(&o.shrink, "shrink", false, "reduce a failing plan for as long as it fails in the same way, and name the fault that decides the outcome")
+	o.planFlag.register(flags)
+	flags.StringVar(&o.writePlan, "write-plan", "", "write the plan to this file; with --shrink, the reduced plan")
+	flags.BoolVar(&o.shrink, "shrink", false, "reduce a plan for as long as it fails in the same way, or still has a permitted loss, and name the fault that decides the outcome")
 	flags.IntVar(&o.shrinkRuns, "shrink-runs", shrink.RunsMax, "maximum number of runs for --shrink")
 	flags.StringVar(&o.traceFile, "trace", "", "write every system call of the simulated processes to this file")
 	flags.StringVar(&o.requestsFile, "requests", "", "write every request and its response to this file, one JSON line each")
 	flags.StringVar(&o.historyFile, "history", "", "write the clients' history to this file (for odradek check)")
 	flags.StringVar(&o.logFile, "log", "", "write the logs of brokers and clients, and the faults, by simulated time, to this file")
 	flags.TextVar(&o.logLevel, "log-level", slog.LevelInfo, "include the brokers' messages from this `level` in --log and --report: DEBUG, INFO, WARN or ERROR; the simulation stays the same")
-	flags.StringVar(&o.reportFile, "report", "", "write an HTML page that shows the run to this file")
+	flags.StringVar(&o.reportFile, "report", "", "write an HTML page that shows the run, and contains its plan, to this file")
 	flags.StringVar(&o.guestFile, "guest", "", "guest to run, the broker and clients as WebAssembly (default: the one that belongs to this program)")
 	flags.StringVar(&o.oldGuestFile, "old-guest", "", "build of the guest from the previous release or later: nodes start with it, are upgraded one by one, and are temporarily downgraded")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of simulations to run in parallel, in a campaign, or with --checklist, --shrink or --why")
@@ -120,8 +122,10 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 	o.app.register(flags)
 	o.follow.register(flags)
 	o.why.register(command)
-	command.MarkFlagsMutuallyExclusive("seed", "seeds", "plan", "merge")
-	command.MarkFlagsMutuallyExclusive("for", "plan")
+	command.MarkFlagsMutuallyExclusive("seed", "seeds", "merge")
+	for _, other := range []string{"for", "merge", "results"} {
+		command.MarkFlagsMutuallyExclusive("plan", other)
+	}
 	command.MarkFlagsMutuallyExclusive("follow", "merge")
 	command.MarkFlagsMutuallyExclusive("standard", "plan")
 	command.MarkFlagsMutuallyExclusive("standard", "app")
@@ -189,6 +193,9 @@ func simCommand(newRegistry sim.RegistryFactory, serde external.Serde) *cobra.Co
 		}
 		if o.mergeFiles != nil {
 			return o.merge(command)
+		}
+		if err := o.planFlag.read(flags); err != nil {
+			return err
 		}
 		if o.planFile != "" || o.app.source != "" { // Fail early, because loading the guest is slow.
 			if _, err := o.plan(); err != nil {
@@ -308,21 +315,12 @@ func (o *simOptions) plan() (chaos.Plan, error) {
 
 // basePlan returns the plan before --app is applied.
 func (o *simOptions) basePlan() (chaos.Plan, error) {
-	if o.planFile == "" {
-		plan := o.generatePlan(o.seed, o.length)
-		if o.oldGuest != nil {
-			plan = chaos.WithVersions(plan)
-		}
-		return plan, nil
+	if o.planFile != "" {
+		return o.filePlan(o.seed)
 	}
-	file, err := os.Open(o.planFile)
-	if err != nil {
-		return chaos.Plan{}, err
-	}
-	defer file.Close()
-	plan, err := chaos.ReadPlan(file)
-	if err != nil {
-		return plan, fmt.Errorf("%s: %w", o.planFile, err)
+	plan := o.generatePlan(o.seed, o.length)
+	if o.oldGuest != nil {
+		plan = chaos.WithVersions(plan)
 	}
 	return plan, nil
 }
@@ -480,7 +478,7 @@ func (o *simOptions) conclude(out io.Writer, result *result.Result, shrunk *shri
 		for _, words := range shrunk.Words(&result.Plan) {
 			fmt.Fprintln(out, words)
 		}
-		fmt.Fprintf(out, "smallest failing plan: %s\n", o.replayShrunkCommand())
+		fmt.Fprintf(out, "%s: %s\n", shrunk.Title(), o.planCommand(o.shrunkPlanFile))
 	case o.shrink:
 		fmt.Fprintln(out, o.notShrunkReason(result.Verdict))
 	}
@@ -536,11 +534,13 @@ func (o *simOptions) guestFlag() (flags string) {
 
 // selectionFlags returns the flags that select the same simulation again.
 func (o *simOptions) selectionFlags(seed uint64) string {
-	if o.planFile != "" {
-		return "--plan " + quote.Shell(o.planFile)
-	}
 	flags := fmt.Sprintf("--seed %d", seed)
-	if o.scenario != "" {
+	switch {
+	case o.planFile != "" && o.reseeds:
+		return "--plan " + quote.Shell(o.planFile) + " " + flags
+	case o.planFile != "":
+		return "--plan " + quote.Shell(o.planFile)
+	case o.scenario != "":
 		return "--scenario " + o.scenario + " " + flags
 	}
 	if o.length != chaos.RunDefault {

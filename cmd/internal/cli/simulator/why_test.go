@@ -42,7 +42,7 @@ func TestBranchIsPartOfSavedPlanAndReplayCommand(t *testing.T) {
 		t.Errorf("got the replay command %q, want one with the branch", got)
 	}
 	_, name := savePlan(t, o)
-	plan, err := (&simOptions{planFile: name}).plan()
+	plan, err := planOfFile(name)
 	if err != nil || plan.Branch == nil || *plan.Branch != branch {
 		t.Errorf("the saved plan has the branch %v and the error %v, want %v", plan.Branch, err, branch)
 	}
