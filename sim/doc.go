@@ -21,6 +21,7 @@
 //	vectors        scripted requests, with the responses that Kafka gave
 //	summary, why   explain a run, and find the moment that caused its failure
 //	services       a user's services file, with appbuild, compose and incidents
+//	durability     the checklist for a user's own cluster
 //	app            assertions for a user's program in a simulation
 //	simtest        runs simulations of a user's program from a Go test
 //

@@ -96,6 +96,11 @@ var clientIndex = func() map[string]*Key {
 //go:embed client.txt
 var clientNames string
 
+// IsClientKey reports whether one of Kafka's Java clients, or odradek's, has a key.
+func IsClientKey(name string) bool {
+	return clientIndex[name] != nil || slices.Contains(strings.Fields(clientNames), name)
+}
+
 // LoadClient validates a client's settings. A later setting replaces an earlier one with the same
 // key. It warns about keys that no Kafka client has, and about values that are probably mistakes.
 // Errors name the key, where it was set and what is allowed, and never contain passwords.
@@ -103,7 +108,7 @@ func LoadClient(settings []Property) (client *Client, warnings []string, err err
 	names := append(strings.Fields(clientNames), slices.Collect(maps.Keys(clientIndex))...)
 	slices.Sort(names)
 	odd := warningSet{
-		isKnown: func(name string) bool { _, known := slices.BinarySearch(names, name); return known },
+		isKnown: IsClientKey,
 		hint:    func(name string) string { return nearestOf(name, slices.Values(names)) },
 	}
 	values, origin := map[string]any{}, map[string]Property{}

@@ -58,6 +58,18 @@ func (o *warningSet) shown(key string) string {
 	return cmp.Or(o.names[key], "(not shown: it may be part of a secret)")
 }
 
+// ShownKeys returns the text with which a message may refer to each key in the file of a broker or a
+// client: its name, unless that may be part of a secret.
+func ShownKeys(settings []Property) map[string]string {
+	odd := warningSet{isKnown: func(name string) bool { return Lookup(ScopeBroker, name) != nil || IsClientKey(name) }, hint: hint}
+	shown := map[string]string{}
+	for _, p := range settings {
+		odd.name(p)
+		shown[p.Key] = odd.shown(p.Key)
+	}
+	return shown
+}
+
 // checkResolved returns an error if a secret still has an unresolved placeholder. For other keys it
 // only adds a warning, and the placeholder stays part of the value, as in Kafka.
 func (o *warningSet) checkResolved(p Property) error {

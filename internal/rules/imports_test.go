@@ -118,7 +118,7 @@ var harnessExceptions = map[string][]string{
 }
 
 // simulatorTools lists the packages below sim that build on the simulator, which must not import them.
-var simulatorTools = []string{"sim/appbuild", "sim/compose", "sim/incidents", "sim/services", "sim/summary", "sim/why"}
+var simulatorTools = []string{"sim/appbuild", "sim/compose", "sim/durability", "sim/incidents", "sim/services", "sim/summary", "sim/why"}
 
 func TestTopDirectoriesImportOnlyLowerOnes(t *testing.T) {
 	rank := func(pkg string) int {

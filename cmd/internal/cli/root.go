@@ -10,7 +10,7 @@
 //   - mirroring: mirror
 //   - backups: backup and restore
 //   - logs: log
-//   - simulator: sim, chaos and check
+//   - simulator: sim, chaos and check; clusterfiles reads the files of sim cluster
 //   - mutation: mutants
 //   - containers: import-compose
 //   - benchmark: bench
@@ -33,6 +33,7 @@ import (
 	"odradek/cmd/internal/cli/backups"
 	"odradek/cmd/internal/cli/benchmark"
 	"odradek/cmd/internal/cli/cluster"
+	"odradek/cmd/internal/cli/clusterfiles"
 	"odradek/cmd/internal/cli/cmdutil"
 	"odradek/cmd/internal/cli/containers"
 	"odradek/cmd/internal/cli/grammar"
@@ -67,7 +68,7 @@ func Root(release, build string) *cobra.Command {
 	command.AddCommand(apply.Command(), apply.ExportCommand(), subjects.Command())
 	command.AddCommand(clusterCommand(), cluster.QuorumCommand(), cluster.DoctorCommand(), cluster.ClientsCommand(), local.SecureCommand())
 	command.AddCommand(mirroring.Command(), backups.Command(), backups.RestoreCommand(), logs.Command())
-	command.AddCommand(simulator.Commands(simregistry.New, schemas.Serde{})...)
+	command.AddCommand(simulator.Commands(simregistry.New, schemas.Serde{}, clusterfiles.Read)...)
 	command.AddCommand(containers.Commands()...)
 	command.AddCommand(mutation.Command(), benchmark.Command(), manpage.Command())
 	addCompletions(command)

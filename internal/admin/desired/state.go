@@ -58,6 +58,22 @@ func (s *State) Has(section string) bool {
 	return map[string]bool{Topics: s.topics != nil, Groups: s.groups != nil, ACLs: s.acls != nil, Quotas: s.quotas != nil, Schemas: s.schemas != nil}[section]
 }
 
+// A DeclaredTopic is a topic of a file.
+type DeclaredTopic struct {
+	Name     string
+	Position string // FILE:LINE
+	Replicas int    // 0 for the cluster's default
+	Config   map[string]string
+}
+
+// DeclaredTopics returns the topics, sorted by name.
+func (s *State) DeclaredTopics() (all []DeclaredTopic) {
+	for _, name := range sortedKeys(s.topics) {
+		all = append(all, DeclaredTopic{name, s.positions[object{"topic", name}], s.topics[name].replicas, s.topics[name].config})
+	}
+	return all
+}
+
 // Cluster is the target of a plan or the source of an export.
 type Cluster struct {
 	Brokers  kmsg.Requestor

@@ -34,6 +34,7 @@ func (o *simOptions) runCampaign(command *cobra.Command, program *host.Program) 
 		return err
 	}
 	out := command.OutOrStdout()
+	printDropped(out, o.dropped)
 	progress := cmdutil.NewProgress(command.ErrOrStderr(), int(last-first+1)/int(max(shard.Of, 1)))
 	c := o.newCampaign(first, last, program)
 	c.Shard, c.Known = shard, results.known

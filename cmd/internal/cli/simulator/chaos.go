@@ -118,7 +118,7 @@ const seedSearchMax = 10_000
 
 func (o *chaosOptions) plan() (chaos.Plan, error) {
 	if o.planFile != "" {
-		file := simOptions{planFlag: o.planFlag, seed: o.seed, app: o.app.appOptions}
+		file := simOptions{planFlag: o.planFlag, seed: o.seed, app: o.app.appOptions, otherBroker: o.control != "" || o.target != nil}
 		plan, err := file.plan()
 		if o.dropped = file.dropped; err == nil {
 			err = o.offer(plan).Check(plan)
@@ -173,7 +173,7 @@ func (o *chaosOptions) run(command *cobra.Command) (err error) {
 		}
 		skipped, plan, options.Prefix = 0, plan.OnForeign(foreign), foreign.Prefix
 	}
-	options.Plan, o.dropped = plan, chaos.DroppedParts(planned, plan)
+	options.Plan, o.dropped = plan, append(o.dropped, chaos.DroppedParts(planned, plan)...)
 	if options.Program, err = os.Executable(); err != nil {
 		return err
 	}

@@ -105,7 +105,7 @@ func TestIncidentThatDoesNotRunIsSkipped(t *testing.T) {
 	for _, mode := range []string{"sim", "chaos"} {
 		for incident, reason := range map[string]string{"dependency-down": "no service has", "poison-record": "no services file", "long-pause": "too slow"} {
 			root := &cobra.Command{}
-			root.AddCommand(Commands(nil, nil)...)
+			root.AddCommand(Commands(nil, nil, nil)...)
 			testutil.Must(t, executeQuietly(t.Context(), root, mode, "--services", "s.yaml", "--incident", incident, "--junit", "xml"))
 			wantInFile(t, "xml", `tests="1" failures="0" errors="0" skipped="1"`, reason)
 		}

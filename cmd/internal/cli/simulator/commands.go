@@ -19,8 +19,10 @@ import (
 )
 
 // Commands returns `odradek sim`, `chaos` and `check`.
-func Commands(newRegistry sim.RegistryFactory, serde external.Serde) []*cobra.Command {
-	return []*cobra.Command{simCommand(newRegistry, serde), chaosCommand(serde), checkCommand()}
+func Commands(newRegistry sim.RegistryFactory, serde external.Serde, readCluster ClusterReader) []*cobra.Command {
+	simulate := simCommand(newRegistry, serde)
+	simulate.AddCommand(clusterCommand(readCluster))
+	return []*cobra.Command{simulate, chaosCommand(serde), checkCommand()}
 }
 
 // standaloneName is the name of the program that has only the commands of Standalone.

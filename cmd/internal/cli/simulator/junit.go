@@ -35,7 +35,7 @@ type junitReport struct {
 	problems    []junit.Case
 }
 
-// register adds the flag to a command that has --results, and wraps its RunE. However the command
+// register adds the flag to a command, and wraps its RunE. However the command
 // exits, the report is never that of an earlier invocation, and passes only with exit code 0.
 func (j *junitReport) register(command *cobra.Command) {
 	command.Flags().StringVar(&j.file, "junit", "", "write a JUnit XML report to this file, with a test case for each seed or incident; an unknown or interrupted run is an error")
@@ -44,7 +44,7 @@ func (j *junitReport) register(command *cobra.Command) {
 		if j.file == "" {
 			return run(command, args)
 		}
-		if filepath.Clean(j.file) == filepath.Clean(command.Flag("results").Value.String()) {
+		if results := command.Flag("results"); results != nil && filepath.Clean(j.file) == filepath.Clean(results.Value.String()) {
 			return fmt.Errorf("--junit and --results must be different files, got %s for both", j.file)
 		}
 		j.suite, j.seeds = suiteName(command, args), map[uint64]junit.Case{}
@@ -66,7 +66,7 @@ func (j *junitReport) register(command *cobra.Command) {
 // suiteName names what a command tests, because CI systems merge cases that have the same names.
 func suiteName(command *cobra.Command, args []string) string {
 	words := []string{"odradek", command.Name()}
-	for _, name := range []string{"services", "app", "scenario", "plan", "incident"} {
+	for _, name := range []string{"config", "producer-config", "services", "app", "scenario", "plan", "incident"} {
 		if value, err := command.Flags().GetString(name); err == nil && value != "" {
 			words = append(words, value)
 		}

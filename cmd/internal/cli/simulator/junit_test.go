@@ -125,7 +125,7 @@ func TestJobsAndOutputFilesAreHonouredOrRejected(t *testing.T) {
 		"sim --explore 1 --junit new":                              "junit",
 	} {
 		root := &cobra.Command{}
-		root.AddCommand(Commands(nil, nil)...)
+		root.AddCommand(Commands(nil, nil, nil)...)
 		if err := executeQuietly(t.Context(), root, strings.Fields(line)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got error %v, want %q", line, err, want)
 		}

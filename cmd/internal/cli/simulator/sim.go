@@ -58,6 +58,7 @@ type simOptions struct {
 	mergeFiles           []string
 	mergesApp            bool   // the merged results are those of an app
 	mergesChaos          bool   // the merged results are those of real processes
+	otherBroker          bool   // the plan is for a broker whose keys are not known
 	topic                string // of a distributed campaign
 	topicServers         *[]string
 	explore              int
@@ -65,7 +66,7 @@ type simOptions struct {
 	shrink               bool
 	shrinkRuns           int
 	why                  whyOptions
-	dropped              []string // the parts of a plan file or scenario that the app replaces
+	dropped              []string // the parts of a plan file or scenario that the run omits
 	shrunkPlanFile       string   // set once the minimized plan is written
 	coverageDir          string
 	coverage             *coverage.Campaign // nil without --coverage
@@ -296,6 +297,13 @@ func (o *simOptions) plan() (chaos.Plan, error) {
 	if err == nil {
 		err = o.why.apply(&plan)
 	}
+	var machineKeys []string
+	if err == nil && o.planFile != "" {
+		machineKeys = removeMachineKeys(&plan.Cluster)
+		if !o.otherBroker {
+			err = checkSettings(&plan.Cluster)
+		}
+	}
 	switch {
 	case err != nil:
 		return plan, err
@@ -308,7 +316,7 @@ func (o *simOptions) plan() (chaos.Plan, error) {
 		err = withApp.Validate()
 	}
 	if o.planFile != "" || o.scenario != "" {
-		o.dropped = chaos.DroppedParts(plan, withApp)
+		o.dropped = append(chaos.DroppedParts(plan, withApp), machineKeys...)
 	}
 	return withApp, err
 }
@@ -385,8 +393,8 @@ func (o *simOptions) runSingle(command *cobra.Command, program *host.Program) (e
 		if kind := o.planKind(); kind != "" {
 			fmt.Fprintln(command.OutOrStdout(), "kind of plan", kind)
 		}
-		printDropped(command.OutOrStdout(), o.dropped)
 	}
+	printDropped(command.OutOrStdout(), o.dropped)
 	result, err := runInterruptibly(command.Context(), options)
 	o.addToJUnit(plan.Seed, result, err)
 	if err != nil {
