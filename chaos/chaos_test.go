@@ -85,6 +85,9 @@ func TestDrawIsDeterministicValidAndWithinTheLimits(t *testing.T) {
 		if k == CopyTwice || k == DecayActive {
 			continue // see TestSeedsChangeFilesOfStoppedNodes
 		}
+		if k == DecaySnapshot {
+			continue // see TestAThirdOfThePlansHealOnlyACore
+		}
 		if k == CopyCluster {
 			continue // see TestMaintenancePlansHaveEveryEvent
 		}

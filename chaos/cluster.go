@@ -310,6 +310,15 @@ func (c *Cluster) session() Duration {
 // SessionTimeout returns how long a node may be silent before it is fenced.
 func (c *Cluster) SessionTimeout() time.Duration { return c.session().D() }
 
+// HeartbeatInterval returns the time between a node's heartbeats.
+func (c *Cluster) HeartbeatInterval() time.Duration {
+	otherwise := 2 * time.Second
+	if c.Config["broker.session.timeout.ms"] == "" {
+		otherwise /= 2
+	}
+	return c.duration("broker.heartbeat.interval.ms", otherwise).D()
+}
+
 func (c *Cluster) allDurable() bool {
 	return !slices.ContainsFunc(c.Topics, func(t Topic) bool { return !c.flushesEach(t) })
 }

@@ -32,7 +32,7 @@ func (p *Plan) CoreStart() Duration { return p.Phases.FaultsEnd() - p.Core }
 
 // Absences returns the faults that keep nodes outside the core.
 func (p *Plan) Absences() Schedule {
-	return slices.DeleteFunc(slices.Clone(p.Schedule), func(f Fault) bool { return f.End() <= p.CoreStart() })
+	return slices.DeleteFunc(slices.Clone(p.Schedule), func(f Fault) bool { return f.End() <= p.CoreStart() || f.Kind == DecaySnapshot })
 }
 
 // DescribeCore returns a sentence about the core, or "" if the plan has none.

@@ -16,7 +16,7 @@ func TestAThirdOfThePlansHealOnlyACore(t *testing.T) {
 			continue
 		}
 		cores++
-		absences := p.Absences()
+		absences := slices.DeleteFunc(p.Absences(), func(f Fault) bool { return slices.Contains(quorumCallProbes, f.After.Probe) })
 		if err := p.Validate(); err != nil || len(absences) == 0 {
 			t.Fatalf("seed %d: got the absences %v and error %v, want a valid plan with an outsider", seed, absences, err)
 		}
@@ -25,6 +25,7 @@ func TestAThirdOfThePlansHealOnlyACore(t *testing.T) {
 		seen[string(first.Kind)], seen[kindOf(seed)] = true, true
 		for name, has := range map[string]bool{
 			"two outsiders": len(outsiders) > 1, "no quorum": !p.KeepsQuorum(outsiders), "a trigger": first.After.waits(), "maintenance": first.At == p.Phases.Calm,
+			"a damaged snapshot": p.Schedule.has(DecaySnapshot), "interruptions": len(absences) < len(p.Absences()),
 		} {
 			seen[name] = seen[name] || has
 		}
@@ -32,7 +33,7 @@ func TestAThirdOfThePlansHealOnlyACore(t *testing.T) {
 	if cores < seeds*28/100 || cores > seeds*39/100 {
 		t.Errorf("%d of %d plans have a core, want about a third", cores, seeds)
 	}
-	for _, name := range []string{"crash", "stop", "pause", "isolate", "activity", "mixed", "focus", "corpus", "two outsiders", "no quorum", "a trigger", "maintenance"} {
+	for _, name := range []string{"crash", "stop", "pause", "isolate", "activity", "mixed", "focus", "corpus", "two outsiders", "no quorum", "a trigger", "maintenance", "a damaged snapshot", "interruptions"} {
 		if !seen[name] {
 			t.Errorf("no plan with a core has %s", name)
 		}

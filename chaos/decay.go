@@ -13,8 +13,16 @@ import (
 // see [Plan.checkDecay].
 const Decay Kind = "decay"
 
+// DecaySnapshot is the fault that flips a stored bit in a running node's latest metadata snapshot. The
+// node must replace the snapshot once it reads it. A node that finds such damage at its start needs an
+// operator instead, so no restart may follow: see [Plan.checkSnapshotDecay].
+const DecaySnapshot Kind = "decay-snapshot"
+
 // Media is implemented by targets that can corrupt bytes on a disk while no process writes them.
-type Media interface{ Decay(Act) error }
+type Media interface {
+	Decay(Act) error
+	DecaySnapshot(Act) error
+}
 
 const (
 	// scrubIntervalKey sets how often the broker's scrubber verifies old segments. The scrubber
@@ -46,6 +54,35 @@ func (p *Plan) checkDecay() error {
 		return fmt.Errorf("%s cannot be combined with reassignments that may add replicas, operations or nodes that stay down, which may destroy the last intact copy of a batch", kind)
 	}
 	return nil
+}
+
+// checkSnapshotDecay rejects plans in which a node may have to start from a damaged snapshot.
+func (p *Plan) checkSnapshotDecay() error {
+	for _, f := range p.Schedule {
+		if f.Kind != DecaySnapshot {
+			continue
+		}
+		if _, rollback := p.MetadataRollback(); rollback || p.Migration != nil || p.Restore != nil {
+			return fmt.Errorf("%s cannot be combined with a migration, a restore, or faults that may roll back metadata", f.Kind)
+		}
+		if from := p.Schedule.lastInterruption(); f.At < from {
+			return fmt.Errorf("%s must not start before %s, until when other faults may restart or copy a running node, got %s", f.Kind, from, f.At)
+		}
+	}
+	return nil
+}
+
+// lastInterruption returns the time after which no fault ends a running process or copies its files.
+func (s Schedule) lastInterruption() (last Duration) {
+	for _, f := range s {
+		switch k := f.Kind; {
+		case k == Crash || k == Stop:
+			last = max(last, f.End()-f.For)
+		case k.TakesProcess() || k.MayKill() || k.LosesSynced() || k.acts(onBackup):
+			last = max(last, f.End())
+		}
+	}
+	return last
 }
 
 // mayAddReplicas reports whether a reassignment may add a replica. The first one of a partition

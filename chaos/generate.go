@@ -46,6 +46,7 @@ func DrawFor(seed uint64, total time.Duration) Plan {
 	generateUndo(&p)
 	p.useDefaultSync()
 	generateCore(&p)
+	generateSnapshotDecay(&p)
 	return p
 }
 

@@ -17,8 +17,8 @@ type shape struct {
 // shapes lists the layouts of the plans with an activity. Large ones are rare, because every node costs time.
 var shapes = []option[shape]{
 	{shape{nodes: 2}, 9},
-	{shape{nodes: 3, quorum: Quorum{Single: true}}, 7},
-	{shape{nodes: 3}, 24},
+	{shape{nodes: 3, quorum: Quorum{Single: true}}, 14},
+	{shape{nodes: 3}, 17},
 	{shape{nodes: 3, racks: 3}, 10},
 	{shape{nodes: 4}, 16},
 	{shape{nodes: 4, racks: 2}, 10},
@@ -96,12 +96,12 @@ func emptyActivity(r *rand.Rand, seed uint64, total time.Duration) Plan {
 // partitions and coordinators.
 var activityAdditions = []addition{
 	{"buggify", buggifySeeds, addBuggify},
-	{"snapshots", 1, generateSnapshots},
+	{"snapshots", 0.6, addSnapshots},
 	{"sessions", 1, generateFetchSessions},
 	{"listeners", listenerSeeds, addClientListener},
 	{"authentication", 0.1, addAuthentication},
 	{"bootstrap", bootstrapSeeds, func(_ *rand.Rand, p *Plan) { p.Cluster.Quorum.Bootstrap = true }},
-	{"acks-one", 0.4, addAcksOneProducer},
+	{"acks-one", 0.6, addAcksOneProducer},
 	{"cleanup", 0.25, addCleanup},
 	{"group", 0.3, addLastingGroup},
 	{"shares", 0.1, addShares},

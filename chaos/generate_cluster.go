@@ -94,12 +94,19 @@ func addRacks(r *rand.Rand, p *Plan) {
 	}
 }
 
+// snapshotEntriesKey sets the number of entries of the metadata log between two snapshots.
+const snapshotEntriesKey = "internal.metadata.snapshot.entries"
+
 // generateSnapshots makes some plans take metadata snapshots so often that a lagging node receives
 // a snapshot instead of log entries.
 func generateSnapshots(r *rand.Rand, p *Plan) {
 	if r.IntN(3) == 0 {
-		p.Cluster.Config["internal.metadata.snapshot.entries"] = strconv.Itoa(between(r, 4, 64))
+		addSnapshots(r, p)
 	}
+}
+
+func addSnapshots(r *rand.Rand, p *Plan) {
+	p.Cluster.Config[snapshotEntriesKey] = strconv.Itoa(between(r, 4, 64))
 }
 
 // generateFetchSessions gives some plans fewer fetch session slots than fetchers. A fetcher without

@@ -13,6 +13,9 @@ const (
 	coreTimeMax = Duration(40 * time.Second)
 )
 
+// quorumCallProbes are reached while another member of the quorum waits for the rest of an exchange.
+var quorumCallProbes = []string{"snapshot-half-sent", "quorum-handing-over"}
+
 // generateCore extends the fault phase of some plans by a period in which only a core is healed. It
 // spares the plans whose checks depend on the absence of such faults.
 func generateCore(p *Plan) {
@@ -22,7 +25,11 @@ func generateCore(p *Plan) {
 	if r.Float64() >= coreSeeds || p.Cluster.Nodes < 2 || p.Gentle() || p.OnlyMaintains() || length > coreTimeMax {
 		return
 	}
-	for _, index := range r.Perm(p.Cluster.Nodes) {
+	order := r.Perm(p.Cluster.Nodes)
+	if p.Cluster.Quorum.Single { // Other clusters test the absence of a node that is no voter.
+		slices.Sort(order)
+	}
+	for _, index := range order {
 		outsiders := p.randomOutsiders(r, index+1)
 		if !p.KeepsQuorum(outsiders) && (p.Cluster.InitialVoters() >= voters || len(p.VoterChanges) > 0) {
 			continue // Only a cluster without a spare voter is tested without its quorum.
@@ -33,10 +40,21 @@ func generateCore(p *Plan) {
 		last.Params.Clients = last.Kind == Isolate && r.IntN(2) == 0
 		for _, faults := range [][]Fault{extended.earlyAbsence(r, last), {last}} {
 			if candidate := extended; candidate.adoptFaults(faults) && p.adopt(candidate) {
+				p.adoptFaults(p.interruptions(last))
 				return
 			}
 		}
 	}
+}
+
+// interruptions returns faults that start an absence as soon as an outsider is in the middle of an
+// exchange within the quorum. Those are too rare for the single trigger of earlyAbsence.
+func (p *Plan) interruptions(last Fault) (faults []Fault) {
+	for _, probe := range quorumCallProbes {
+		after := Trigger{Probe: probe, Within: last.At - p.Phases.Calm, FixedEnd: true}
+		faults = append(faults, Fault{At: p.Phases.Calm, For: last.For, Kind: Pause, Target: last.Target, After: after})
+	}
+	return faults
 }
 
 // randomOutsiders returns a node and, in some large clusters, the rest of its zone or a second node.

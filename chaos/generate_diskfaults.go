@@ -203,3 +203,17 @@ func generateDecay(p *Plan) {
 	candidate.Schedule.sort()
 	p.adopt(candidate)
 }
+
+// snapshotDecaySeeds is the fraction of the plans with frequent snapshots that try to damage one.
+const snapshotDecaySeeds = 0.5
+
+// generateSnapshotDecay damages one metadata snapshot in some plans, after their last restart.
+func generateSnapshotDecay(p *Plan) {
+	r := Stream(p.Seed, "snapshot-decay")
+	from, end := max(p.Schedule.lastInterruption(), p.Phases.Calm), p.Phases.FaultsEnd()-millis(1)
+	if r.Float64() >= snapshotDecaySeeds || p.Cluster.Config[snapshotEntriesKey] == "" || from >= end || p.Gentle() || p.OnlyMaintains() {
+		return
+	}
+	target := pick(r, ActiveController, ActiveController, Node(between(r, 1, p.Cluster.Nodes))) // Only the controller sends its snapshot.
+	p.adoptFaults([]Fault{{At: p.generator(r).randomTime(from, end), Kind: DecaySnapshot, Target: target}})
+}

@@ -240,7 +240,7 @@ func focusDisks(r *rand.Rand, p *Plan) {
 // focusMetadata changes the metadata constantly and takes frequent snapshots, so that a node that
 // was isolated receives a snapshot.
 func focusMetadata(r *rand.Rand, p *Plan) {
-	p.Cluster.Config["internal.metadata.snapshot.entries"] = strconv.Itoa(between(r, 4, 8))
+	p.Cluster.Config[snapshotEntriesKey] = strconv.Itoa(between(r, 4, 8))
 	addACLChanges(r, p)
 	addRenewer(r, p)
 	addReassignments(r, p)

@@ -52,16 +52,19 @@ func actionSpecs() []actionSpec {
 			s.Nodes, s.Count = []int{pick(r, p.Cluster.Brokers()...)}, between(r, 1, max(p.Cluster.Dirs, 1))
 		}},
 		{name: ActElect, perMinute: 8, generate: aimAtAnyTopic},
-		{name: ActDrain, perMinute: 1.5, needs: needsNodes, generate: aimAtBroker},
-		{name: ActMaintain, perMinute: 3, needs: needsNodes, generate: aimAtBroker},
+		{name: ActDrain, perMinute: 1.5, needs: needsNodes, generate: aimAtBroker(3*time.Second, 8*time.Second)},
+		{name: ActMaintain, perMinute: 3, needs: needsNodes, generate: aimAtBroker(12*time.Second, runMax)},
 		{name: ActResetOffset, perMinute: 4, needs: needsGroup, generate: func(r *rand.Rand, _ *Plan, s *ActivityStep) { s.Count = pick(r, 0, 5, 1000) }},
 		{name: ActDeleteOffset, perMinute: 4, needs: needsGroup, generate: none},
 		{name: ActDeleteGroup, perMinute: 4, needs: needsGroup, generate: none},
 	}
 }
 
-func aimAtBroker(r *rand.Rand, p *Plan, s *ActivityStep) {
-	s.Nodes, s.For = []int{pick(r, p.Cluster.Brokers()...)}, exponential(r, 3*time.Second, 8*time.Second)
+// aimAtBroker returns a generator of steps that concern a broker for an exponentially distributed time.
+func aimAtBroker(mean, cutoff time.Duration) func(*rand.Rand, *Plan, *ActivityStep) {
+	return func(r *rand.Rand, p *Plan, s *ActivityStep) {
+		s.Nodes, s.For = []int{pick(r, p.Cluster.Brokers()...)}, exponential(r, mean, cutoff)
+	}
 }
 
 // generateSteps fills a plan's activity. It leaves out the actions that the rest of the plan rules out.

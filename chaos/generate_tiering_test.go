@@ -81,6 +81,7 @@ func TestTieringLeavesOtherSeedsUnchanged(t *testing.T) {
 		generateUndo(&want)
 		want.useDefaultSync()
 		generateCore(&want)
+		generateSnapshotDecay(&want)
 		if !reflect.DeepEqual(p, want) {
 			t.Errorf("seed %d has no store, but tiering has changed its plan", seed)
 		}

@@ -14,6 +14,7 @@ func WithVersions(p Plan) Plan {
 	for i := range p.Side.Renewers {
 		p.Side.Renewers[i].Appends = false // Release 0.8.0 holds no producers.
 	}
+	p.Schedule = slices.DeleteFunc(p.Schedule, func(f Fault) bool { return f.Kind == DecaySnapshot }) // It allows no restarts either.
 	gen := &generator{r: Stream(p.Seed, "faults/versions"), cluster: &p.Cluster, end: p.CoreStart()}
 	upgraded := p.Phases.Calm
 	for _, number := range gen.r.Perm(p.Cluster.Nodes) {

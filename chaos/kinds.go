@@ -332,6 +332,11 @@ func kindSpecs() []kindSpec {
 			apply: actionOf(Media.Decay),
 		},
 		{
+			kind: DecaySnapshot, on: onMedium, traits: instant, targets: singleNode,
+			doc:   "flip a bit in the latest metadata snapshot of a running node, on the storage medium",
+			apply: actionOf(Media.DecaySnapshot),
+		},
+		{
 			kind: Misdirected, on: onDisk, traits: mayExit | losesSyncedData | hidesLoss,
 			doc:    "silently redirect a fraction (share) of the writes to another block of the same file",
 			params: []param{{name: "share", need: required, validate: above(0.0, 1)}},

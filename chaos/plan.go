@@ -176,7 +176,7 @@ func (p *Plan) Validate() error {
 	if err := p.Schedule.check(&cluster, p.Phases); err != nil {
 		return err
 	}
-	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkCore(), p.checkDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.checkAge(), p.checkDisk(), p.Branch.check())
+	return cmp.Or(p.checkOperatorFaults(), p.checkLasting(), p.checkCore(), p.checkDecay(), p.checkSnapshotDecay(), p.checkStore(), p.Restore.check(p), p.Tenant.check(p), p.checkConformance(), p.checkAge(), p.checkDisk(), p.Branch.check())
 }
 
 // checkEach validates each client in a list. name is the list's JSON name.

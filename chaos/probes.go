@@ -61,6 +61,8 @@ var Probes = []Probe{
 	{"node-fenced", true},
 	{"node-leaving", true},
 	{"snapshot-half-written", true},
+	{"snapshot-half-sent", false},
+	{"quorum-handing-over", false},
 	{"metadata-cut", false},
 	{"coordinator-appended", true},
 	{"coordinator-replayed", true},

@@ -47,6 +47,7 @@ func (r *run) brokerReported(n *host.Node, at clock.Time, line []byte) {
 		return
 	}
 	r.offices.Take(n.Name(), at, told)
+	r.resting.Take(n.Name(), at, told)
 	r.duplicates.Take(at, told)
 	r.options.Recording.recordReport(n, at, told)
 	for _, part := range r.parts {

@@ -103,6 +103,7 @@ type run struct {
 	calm       *check.Calm
 	absent     *check.Absent
 	uncopied   *check.Uncopied
+	resting    *check.Maintenance
 	answers    *answers.Answers
 	dumped     []*host.Node // the machines whose stacks a violation includes
 	failure    error
@@ -155,7 +156,7 @@ func newRun(options Options) (*run, error) {
 	r.view, r.processes = check.NewView(r.plan.Cluster.Nodes, r), check.NewProcesses(r)
 	r.offices, r.copies = check.NewOffices(&r.plan, r), check.NewCopies(r)
 	r.calm, r.absent = check.NewCalm(&r.plan), check.NewAbsent(&r.plan, r.view, r)
-	r.uncopied = check.NewUncopied(r.view)
+	r.uncopied, r.resting = check.NewUncopied(r.view), check.NewMaintenance(&r.plan, r.view)
 	r.settling.tracker = oracle.Tracker{StallMax: oracle.StallMax, Tight: oracle.Tight(&r.plan)}
 	r.result = result.Result{Seed: r.plan.Seed, Plan: options.Plan}
 	if err := r.build(); err != nil {
@@ -270,6 +271,7 @@ func (r *run) nextFault() {
 
 // recordStep records the start or end of a fault, and passes it to the checks.
 func (r *run) recordStep(o chaos.Outcome) {
+	r.resting.Took(r.simulation.Now(), o)
 	r.calm.Took(r.simulation.Now(), o)
 	r.absent.Took(r.simulation.Now(), o)
 	r.checks.Took(r.simulation.Now(), o)

@@ -249,6 +249,8 @@ func limitChecks() []Check {
 			"A partition, group or transactional ID returned only retriable errors, such as COORDINATOR_LOAD_IN_PROGRESS, for three seconds without a fault. For a rebalance, its timeout is added, and SyncGroup starts over when a leader that sent no assignment is replaced. This is not checked with a user's program."},
 		{"absent-in-isr", nil,
 			"A node that is down still shares an ISR with other nodes five seconds after its session expired, although no fault affects the others."},
+		{"maintenance-leads", nil,
+			"A node in maintenance leads a partition that another in-sync replica could lead, after three seconds and a heartbeat without a fault, or four heartbeats with acks=1."},
 		{"full-leader", all(replicated, struck(chaos.FullDisk)),
 			"A leader with a full disk kept its leadership, although another in-sync replica had disk space."},
 		{"needless-outage", planned((*chaos.Plan).ElectsWithoutDownNode),

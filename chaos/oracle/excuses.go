@@ -42,6 +42,7 @@ const (
 	SessionExpired     Excuse = "session-expired"
 	StoppedUncopied    Excuse = "stopped-uncopied"
 	OlderLeader        Excuse = "older-leader"
+	MovedUnderMinISR   Excuse = "moved-under-min-isr"
 )
 
 // Excuses returns the condition of each excuse.
@@ -82,6 +83,7 @@ func Excuses() map[Excuse]string {
 		SessionExpired:     "The partition's leader was paused, or cut off from the controller, for so long that its session may have expired.",
 		StoppedUncopied:    "The partition's leader was stopped while another fault may have kept its followers from copying a record with acks=1.",
 		OlderLeader:        "The partition's leader ran the previous release, which does not hand over before a planned change of leader.",
+		MovedUnderMinISR:   "The partition had fewer in-sync replicas than min.insync.replicas. Its leader then acknowledges records with acks=1 even during a handover.",
 		StaticRejoin:       "A partition was added to a topic of a classic group whose static members restart, and was never processed. As in Kafka, a static leader that restarts gets no rebalance, so it can miss the partition until the next one.",
 	}
 }

@@ -91,10 +91,13 @@ func serve(task guest.Task, world env.Env) error {
 		emit(guest.Line{Event: guest.EventReady, Leader: -1})
 	}()
 	waitForStop(os.Stdin)
-	time.AfterFunc(stopMax, func() {
+	go func() {
+		for range stopMax / time.Second { // A pause of the process counts as one second.
+			time.Sleep(time.Second)
+		}
 		debug.SetTraceback("all")
 		panic("broker shutdown timed out")
-	})
+	}()
 	ctx, cancel := context.WithTimeout(context.Background(), handOverMax)
 	defer cancel()
 	err = b.Shutdown(ctx)
@@ -204,8 +207,11 @@ func metadataReporter(b *broker.Broker, decisions bool) func(*metadata.Image, *m
 			}
 		}
 		for _, resource := range d.Configs {
-			if resource.Type == metadata.ResourceTopic {
-				emit(guest.Line{Event: guest.EventSettings, Topic: resource.Name, Settings: img.Config(resource), Entry: d.Version, Leader: -1})
+			switch settings := img.Config(resource); {
+			case resource.Type == metadata.ResourceTopic:
+				emit(guest.Line{Event: guest.EventSettings, Topic: resource.Name, Settings: settings, Entry: d.Version, Leader: -1})
+			case resource == metadata.ConfigResource{Type: metadata.ResourceBroker}:
+				emit(guest.Line{Event: guest.EventMaintenance, Replicas: config.ParseNodes(settings[config.MaintenanceNodes]), Entry: d.Version, Leader: -1})
 			}
 		}
 		for _, changed := range d.Topics {

@@ -142,6 +142,7 @@ var faultExamples = map[chaos.Kind]faultExample{
 	chaos.CloggedDir:     {target: "leader/orders/0", length: "20s", params: `"dir": 1`},
 	chaos.BitRot:         {target: "leader/orders/0", length: "20s", params: `"share": 0.01`},
 	chaos.Decay:          {target: "nodes/1,2", cluster: frequentScrubs},
+	chaos.DecaySnapshot:  {target: "controller", cluster: `"config": {"internal.metadata.snapshot.entries": "8"}`},
 	chaos.Misdirected:    {target: "node/2", length: "10s", params: `"share": 0.01`},
 	chaos.OldDisk:        {target: "node/4", length: "20s"},
 	chaos.HungDisk:       {target: "leader/orders/0", length: "20s"},

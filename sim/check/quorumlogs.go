@@ -100,7 +100,7 @@ func (q *quorum) read(node string, d *disksim.Disk, dir string) (log quorumLog, 
 	snapshot, snapshotIndex, err := newestSnapshot(d, dir+snapshotsDir)
 	if log.snapshotIndex = snapshotIndex; snapshotIndex > 0 && err == nil {
 		var before configuration
-		if before, err = snapshotVoters(snapshot); err == nil {
+		if before, err = snapshotVoters(snapshot.content); err == nil {
 			log.voters = slices.DeleteFunc(log.voters, func(c configuration) bool { return c.index <= snapshotIndex })
 			log.voters = slices.Insert(log.voters, 0, before)
 		}
@@ -110,25 +110,40 @@ func (q *quorum) read(node string, d *disksim.Disk, dir string) (log quorumLog, 
 
 // newestSnapshot returns a voter's latest snapshot and its last index, or 0 if there is none. A
 // snapshot's name consists of the term, the index and a number.
-func newestSnapshot(d *disksim.Disk, dir string) (content []byte, newest uint64, err error) {
+func newestSnapshot(d *disksim.Disk, dir string) (file namedFile, newest uint64, err error) {
 	snapshots, err := readFiles(d, dir, ".snap")
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, nil
+		return file, 0, nil
 	}
 	for _, s := range snapshots {
 		parts := strings.Split(s.name, "-")
 		if len(parts) != 3 {
-			return nil, 0, fmt.Errorf("%s/%s: expected a name with three parts", dir, s.name)
+			return file, 0, fmt.Errorf("%s/%s: expected a name with three parts", dir, s.name)
 		}
 		index, err := strconv.ParseUint(parts[1], 10, 64)
 		if err != nil {
-			return nil, 0, fmt.Errorf("%s/%s: %w", dir, s.name, err)
+			return file, 0, fmt.Errorf("%s/%s: %w", dir, s.name, err)
 		}
 		if index > newest {
-			content, newest = s.content, index
+			file, newest = s, index
 		}
 	}
-	return content, newest, err
+	return file, newest, err
+}
+
+// SnapshotInUse returns the path of a node's latest metadata snapshot. It returns "" if there is none, or
+// unless the node's process has read it at its start and keeps running.
+func (c *Cluster) SnapshotInUse(number int) (string, error) {
+	n := c.Brokers[number-1]
+	if _, ready := c.View.readyAt[n.Name()]; !ready || c.Faults.Stopping(n) {
+		return "", nil
+	}
+	dir := c.quorumDirs(n.Disk())[0] + snapshotsDir
+	file, index, err := newestSnapshot(n.Disk(), dir)
+	if index == 0 {
+		return "", err
+	}
+	return dir + "/" + file.name, err
 }
 
 // compareEntry compares an entry of the metadata log with the first entry seen on any node with the

@@ -25,6 +25,8 @@ type leaderAck struct {
 	at     clock.Time
 	node   string
 	offset int64
+	// underMinISR is set if the ISR was smaller than min.insync.replicas.
+	underMinISR bool
 }
 
 // NewUncopied returns the check.
@@ -35,7 +37,8 @@ func NewUncopied(view *View) *Uncopied {
 // Acknowledged is called when a node acknowledges a batch with acks=1.
 func (u *Uncopied) Acknowledged(at clock.Time, node string, p history.Partition, offset int64) {
 	u.view.Ledger.Examined("needless-loss")
-	u.acks[p] = append(u.acks[p], leaderAck{at, node, offset})
+	inSync := len(u.view.partitions[p].line.ISR)
+	u.acks[p] = append(u.acks[p], leaderAck{at, node, offset, inSync < u.view.Plan.MinInsyncReplicasMax(p.Topic)})
 }
 
 // Check reports the first loss of each partition that no fault explains.
@@ -83,6 +86,9 @@ func (u *Uncopied) excuse(record verdict.LostRecord, ack leaderAck, faults []cha
 			}
 		}
 	}
+	if ack.underMinISR {
+		return oracle.MovedUnderMinISR
+	}
 	return ""
 }
 
@@ -115,7 +121,7 @@ func (u *Uncopied) faultOf(leader int, faults []chaos.Outcome, from, to clock.Ti
 		case hit && f.Kind == chaos.Pause:
 			silence += end.Sub(clock.Time(o.At))
 		case u.impairsHeartbeats(o, leader, suspects):
-			silence += end.Sub(clock.Time(o.At)) + recoveryTime
+			silence += silenceOf(f, end.Sub(clock.Time(o.At)))
 		}
 		disturbed = disturbed || f.Kind != chaos.HandOver
 	}
@@ -126,6 +132,17 @@ func (u *Uncopied) faultOf(leader int, faults []chaos.Outcome, from, to clock.Ti
 		return oracle.StoppedUncopied
 	}
 	return ""
+}
+
+// heartbeatTrips is how often a link is crossed to connect, log in, and exchange a heartbeat.
+const heartbeatTrips = 10
+
+// silenceOf returns for how long a fault of a link, which lasts for length, may hold up heartbeats.
+func silenceOf(f chaos.Fault, length time.Duration) time.Duration {
+	if p := f.Params; f.Kind == chaos.SlowLink && p.BytesPerSecond == 0 && p.Delay != nil && p.Delay.Distribution == "constant" {
+		return heartbeatTrips * p.Delay.Mean.D()
+	}
+	return length + recoveryTime
 }
 
 // impairsHeartbeats reports whether a fault affects the connections between a node and the suspects.

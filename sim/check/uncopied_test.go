@@ -18,6 +18,11 @@ func TestLossOfAcksOneNeedsAFaultOfTheLeader(t *testing.T) {
 	fault := func(kind chaos.Kind, node int, at, length chaos.Duration) chaos.Outcome {
 		return chaos.Outcome{Step: chaos.Step{At: at * second}, Fault: chaos.Fault{Kind: kind, For: length * second}, Nodes: []int{node}}
 	}
+	slowLink := func(delay time.Duration) []chaos.Outcome {
+		o := fault(chaos.SlowLink, 1, 20, 15)
+		o.Fault.Params.Delay = &chaos.Delay{Distribution: "constant", Mean: chaos.Duration(delay)}
+		return []chaos.Outcome{o}
+	}
 	for name, c := range map[string]struct {
 		faults []chaos.Outcome
 		want   oracle.Excuse // "" for a violation
@@ -35,20 +40,38 @@ func TestLossOfAcksOneNeedsAFaultOfTheLeader(t *testing.T) {
 		"the successor's last pause": {[]chaos.Outcome{fault(chaos.Pause, 2, 18, 12)}, ""},
 		"a cut to the controller":    {[]chaos.Outcome{fault(chaos.Isolate, 3, 20, 11)}, oracle.SessionExpired},
 		"a cut to a follower":        {[]chaos.Outcome{fault(chaos.Isolate, 4, 20, 10)}, ""},
+		"a short delay":              {slowLink(80 * time.Millisecond), ""},
+		"a long delay":               {slowLink(time.Second), oracle.SessionExpired},
 		"a stop":                     {[]chaos.Outcome{fault(chaos.Stop, 1, 30, 1)}, ""},
 		"a stop without a follower":  {[]chaos.Outcome{fault(chaos.Stop, 1, 30, 1), fault(chaos.Pause, 2, 28, 2)}, oracle.StoppedUncopied},
 	} {
 		var found reported
 		v, p, acked := NewView(4, &found), history.Partition{Topic: "t0"}, clock.Time(30*second)
-		v.Plan = &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4}}
+		v.Plan = &chaos.Plan{Cluster: chaos.Cluster{Nodes: 4, Topics: onePlan().Cluster.Topics}}
 		v.checkReport(nodeReport{"node-3", 0, guest.Line{Event: guest.EventReign, Leader: 3}}, nil)
-		v.checkPartition(nodeReport{"node-2", clock.Time(31 * second), guest.Line{Topic: "t0", Leader: 2, LeaderEpoch: 1}})
+		v.checkPartition(nodeReport{"node-2", clock.Time(31 * second), guest.Line{Topic: "t0", Leader: 2, LeaderEpoch: 1, ISR: []int32{1, 2}}})
 		u := NewUncopied(v)
 		u.Acknowledged(acked, "node-1", p, 7)
 		record := verdict.LostRecord{Partition: p, Offset: 8, Acks: history.AcksOne, Acked: int64(acked), Resumed: int64(40 * second)}
 		u.Check([]verdict.LostRecord{record}, c.faults)
 		if got := u.excuse(record, u.acks[p][0], c.faults); got != c.want || (len(found) == 1) != (c.want == "") {
 			t.Errorf("%s: got the excuse %q and the violations %v, want the excuse %q, or one violation without it", name, got, found, c.want)
+		}
+	}
+}
+
+func TestLossOfAcksOneIsExcusedBelowMinISR(t *testing.T) {
+	for insync, want := range map[string]int{"2": 1, "3": 0} {
+		var found reported
+		v, p := NewView(3, &found), history.Partition{Topic: "t0"}
+		v.Plan = onePlan()
+		v.Plan.Cluster.Topics[0].Config = map[string]string{"min.insync.replicas": insync}
+		v.Take("node-2", 1, []byte(said(0, 0, 1, 0, 1, 2)))
+		u := NewUncopied(v)
+		u.Acknowledged(2, "node-1", p, 7)
+		u.Check([]verdict.LostRecord{{Partition: p, Offset: 7, Acks: history.AcksOne, Acked: 2, Resumed: 3}}, nil)
+		if len(found) != want {
+			t.Errorf("min.insync.replicas=%s: got the violations %v, want %d", insync, found, want)
 		}
 	}
 }

@@ -63,6 +63,23 @@ func (t *Target) Decay(act chaos.Act) error {
 	return nil
 }
 
+// snapshotStateMin is less than the size of any snapshot's state. The footer that follows the state is
+// spared, because the checks read the voters from it.
+const snapshotStateMin = 16
+
+// DecaySnapshot implements chaos.Media.
+func (t *Target) DecaySnapshot(act chaos.Act) error {
+	number, random := act.Nodes[0], t.Simulation.Generator(fmt.Sprintf("decay %d", act.Index))
+	name, err := t.Checks.SnapshotInUse(number)
+	if err != nil || name == "" {
+		return err
+	}
+	t.onHealthyDisk(t.node(number), func(d *disksim.Disk) error {
+		return t.flipBits(d, name, random.Int64N(snapshotStateMin), 1<<random.IntN(8))
+	})
+	return nil
+}
+
 // watchCopies schedules the checks for copies of corrupt batches.
 func (t *Target) watchCopies() {
 	for after := decayCheckInterval; after <= decayCheckTime; after += decayCheckInterval {

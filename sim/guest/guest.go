@@ -133,6 +133,9 @@ const (
 	EventDeleted = "deleted"
 	// EventSettings is a topic's Settings in the metadata with the version Entry, reported at each change.
 	EventSettings = "settings"
+	// EventMaintenance lists the nodes in maintenance in Replicas, as of the metadata with the version
+	// Entry. It is reported at each change of the settings for all brokers.
+	EventMaintenance = "maintenance"
 	// EventMetadata is a digest of all metadata, in Point, at the version in Entry.
 	EventMetadata = "metadata"
 	// EventDamage is a problem, described in Point, in the data directories of a broker that has

@@ -120,6 +120,11 @@ const (
 	NodeLeaving Probe = "node-leaving"
 	// SnapshotHalfWritten: a metadata snapshot was written but is not committed yet.
 	SnapshotHalfWritten Probe = "snapshot-half-written"
+	// SnapshotHalfSent: the quorum's leader has announced a snapshot to a member, and not sent its content.
+	SnapshotHalfSent Probe = "snapshot-half-sent"
+	// QuorumHandingOver: the quorum's leader has stopped proposing, and its successor has not started
+	// an election.
+	QuorumHandingOver Probe = "quorum-handing-over"
 	// MetadataCut: a controller has truncated uncommitted entries from its metadata log.
 	MetadataCut Probe = "metadata-cut"
 	// CoordinatorAppended: a coordinator's records are in the leader's log but not committed, and
@@ -156,8 +161,8 @@ func Probes() []Probe {
 		MemberTimedOut, StaticMemberReplaced, ShareLockEnded, SessionRefused, SessionEvicted,
 		ReadAtFollower, ReplicaMoved, MoveResumed, DirectoryFailed, RequestAwaitedMemory, MirrorElsewhere, ClientThrottled,
 		LeaderBegan, ISRChangeSent, ReassignmentUnderWay, ReassignmentDecided, LogStartMoved, TruncationBegun, SegmentRolled, SegmentsHalfReplaced,
-		ReplicaHalfMoved, ReplicaHalfDeleted, ControllerBegan, NodeFenced, NodeLeaving, SnapshotHalfWritten, MetadataCut, CoordinatorAppended,
-		CoordinatorReplayed, GroupRebalancing, GroupAwaitsAssignment, PartitionsRevoked, TransactionDecided, MarkersHalfWritten, TransactionUnrecorded,
+		ReplicaHalfMoved, ReplicaHalfDeleted, ControllerBegan, NodeFenced, NodeLeaving, SnapshotHalfWritten, SnapshotHalfSent, QuorumHandingOver,
+		MetadataCut, CoordinatorAppended, CoordinatorReplayed, GroupRebalancing, GroupAwaitsAssignment, PartitionsRevoked, TransactionDecided, MarkersHalfWritten, TransactionUnrecorded,
 		ManifestSaved, ManifestCommitted,
 	}
 }

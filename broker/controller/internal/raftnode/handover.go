@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"odradek/broker/env/sometimes"
 )
 
 // This file replaces Raft's leadership transfer, which must not be used. Raft (v1.7.3,
@@ -63,6 +65,7 @@ func (n *Node) HandOver(voters ...raft.Server) error {
 	if !caughtUp(ctx, successor) { // with the entries that were proposed in the meantime
 		return errNoSuccessor
 	}
+	sometimes.Reached(sometimes.QuorumHandingOver)
 	if err := n.startElectionOn(successor); err != nil {
 		return err
 	}
