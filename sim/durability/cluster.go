@@ -30,8 +30,10 @@ type Cluster struct {
 	// Voters is 1, 3 or 5, or 2 if there are two nodes. They are the first brokers, unless Dedicated is set.
 	Voters    int
 	Dedicated bool
-	Settings  map[string]string // of the brokers; those that a topic can override are in Classes
-	Classes   []Class
+	// LacksELR is set for Kafka with ZooKeeper, which has no eligible leader replicas.
+	LacksELR bool
+	Settings map[string]string // of the brokers; those that a topic can override are in Classes
+	Classes  []Class
 	// Notes state what is simulated, and every setting that was left out, assumed or changed.
 	Notes []Note
 }

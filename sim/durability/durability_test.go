@@ -123,22 +123,35 @@ func TestAcceptDoesNotExcuseAMissingResult(t *testing.T) {
 	}
 }
 
+func TestZooKeeperDoesNotSurviveWhatNeedsEligibleLeaderReplicas(t *testing.T) {
+	c := &Cluster{Brokers: 3, Voters: 3, LacksELR: true, Classes: []Class{class("t", 3, 2, "all")}}
+	in, err := Find("last-replica-disk")
+	testutil.Must(t, err)
+	r := in.Run(c, 1, scripted(func(script) {}))
+	before := r.Status
+	if r.Accept(); before != incidents.NotReached || r.Status != incidents.Accepted {
+		t.Errorf("got the status %q, and %q once it was accepted; want %q and %q", before, r.Status, incidents.NotReached, incidents.Accepted)
+	}
+}
+
 // Each weak setting loses records in the incidents that are meant for it, and the advice prevents that.
 func TestIncidentsExposeWeakSettings(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs fourteen simulations")
+		t.Skip("runs sixteen simulations")
 	}
 	program, err := sim.Load(t.Context(), "../../bin/odradek.wasm", io.Discard)
 	testutil.Must(t, err)
-	unclean, synced := class("unclean", 2, 1, "all"), class("synced", 3, 2, "all")
+	unclean, synced, unclean3 := class("unclean", 2, 1, "all"), class("synced", 3, 2, "all"), class("unclean-3", 3, 2, "all")
 	unclean.UncleanElection, synced.FlushMessages = true, 1
-	c := &Cluster{Brokers: 3, Voters: 3, Classes: []Class{class("acks-1", 3, 2, "1"), class("single", 1, 1, "all"), class("min-1", 3, 1, "all"), unclean, synced}}
+	unclean3.UncleanElection, unclean3.FlushMessages = true, 1
+	c := &Cluster{Brokers: 3, Voters: 3, Classes: []Class{class("acks-1", 3, 2, "1"), class("single", 1, 1, "all"), class("min-1", 3, 1, "all"), unclean, synced, unclean3}}
 	want := map[string]string{
 		"crash":              "[acks-1]",
 		"lost-disk":          "[acks-1 single]",
 		"partition":          "[acks-1]",
 		"power-loss":         "[acks-1 single min-1 unclean]",
 		"maintenance-crash":  "[acks-1 unclean]",
+		"double-crash":       "[unclean unclean-3]",
 		"last-replica-crash": "[acks-1 unclean]",
 		"last-replica-disk":  "[acks-1 single min-1 unclean]",
 	}

@@ -19,6 +19,7 @@ type Incident struct {
 	// OnKafka states which part of the result depends on odradek's own behaviour.
 	OnKafka              string
 	nodesMin, brokersMin int
+	needsELR             bool // it is survived only with eligible leader replicas
 	remedies             []remedy
 	add                  func(*builder)
 }
@@ -67,6 +68,19 @@ var All = []Incident{
 		},
 	},
 	{
+		// Three nodes that are also the voters keep no quorum in the incidents around this one.
+		Name: "double-crash", Event: "a follower is stopped, and both other replicas crash; the leader returns last",
+		OnKafka:    "with unclean elections, the order in which the nodes register decides whether records are lost.",
+		brokersMin: 3, remedies: []remedy{acksAll, electCleanly},
+		add: func(b *builder) {
+			b.stopFollowers(1)
+			b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(0), For: 2 * b.outage})
+			b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(2), For: b.step() + second})
+			b.now += b.step()
+			b.restartFollowers(0)
+		},
+	},
+	{
 		Name: "last-replica-crash", Event: "two followers are stopped in turn, and the leader crashes; they return in the same order",
 		OnKafka:    "before an unclean election, odradek waits briefly for a replica with a longer log. Kafka elects the first that runs.",
 		brokersMin: 3, remedies: []remedy{acksAll, electCleanly},
@@ -80,7 +94,7 @@ var All = []Incident{
 		Name: "last-replica-disk", Event: "up to two followers are stopped in turn, and the leader loses its disk",
 		OnKafka: "odradek elects an eligible leader replica (KIP-966), as new clusters do since Kafka 4.1. " +
 			"Without that, Kafka elects the empty replica, and loses all records even with min.insync.replicas=2.",
-		brokersMin: 2, remedies: []remedy{acksAll, replicate(safeReplicas), requireTwo, electCleanly},
+		brokersMin: 2, needsELR: true, remedies: []remedy{acksAll, replicate(safeReplicas), requireTwo, electCleanly},
 		add: func(b *builder) {
 			b.stopFollowers(min(2, b.cluster.Brokers-1))
 			b.loseDisk()

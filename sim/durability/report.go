@@ -15,6 +15,8 @@ import (
 // AdvisedSuffix follows the name of an incident in that of its second run.
 const AdvisedSuffix = "-advised"
 
+var errLacksELR = errors.New("only odradek survives; Kafka with ZooKeeper may lose all records")
+
 // A Simulator runs a named plan, and fills the recording.
 type Simulator func(name string, plan chaos.Plan, seen *sim.Recording) (*result.Result, error)
 
@@ -79,6 +81,9 @@ func (in Incident) runOnce(name string, c *Cluster, seed uint64, simulate Simula
 		if err == nil {
 			rows[i].Damage, rows[i].Err = measure(r, &seen, plan.Cluster.Topics[i])
 		}
+		if in.needsELR && c.LacksELR && rows[i].Lost == 0 && rows[i].Err == nil {
+			rows[i].Err = errLacksELR
+		}
 	}
 	return rows
 }
@@ -100,13 +105,14 @@ func (r *Report) conclude() {
 	}
 }
 
-// Accept keeps the losses from failing the checklist. It does not excuse a class without a result.
+// Accept keeps the losses, and the known risk of ZooKeeper, from failing the checklist. It does not excuse
+// another class without a result.
 func (r *Report) Accept() {
-	if r.Status != incidents.Failed {
+	if r.Status != incidents.Failed && r.Status != incidents.NotReached {
 		return
 	}
 	r.Status = incidents.Accepted
-	if i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.Err != nil }); i >= 0 {
+	if i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.Err != nil && row.Err != errLacksELR }); i >= 0 {
 		r.Status, r.Reason = incidents.NotReached, r.Rows[i].Remark()
 	}
 }

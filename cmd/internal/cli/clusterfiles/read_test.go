@@ -66,7 +66,7 @@ func TestNotesStateWhatIsSimulated(t *testing.T) {
 		{files{Server: "broker.id=1\nmin.insync.replica=2\nacme.plugin.mode=x"}, "does not know them: acme.plugin.mode, min.insync.replica"},
 		{files{Server: "controlled.shutdown.enable=false"}, "although they can change Kafka's results: controlled.shutdown.enable"},
 		{files{Topics: "topics: {a: {config: {retention.ms: 1}}}"}, "from topics, because the incidents do not depend on them: retention.ms"},
-		{files{Server: "acks=1"}, "error: server has no setting of a broker"},
+		{files{Server: "acks=1\nssl.truststore.location=/a"}, "error: server has no setting of a broker"},
 
 		{files{}, "producer: acks=all enable.idempotence=true"},
 		{files{Producer: "request.required.acks=1"}, "producer: acks=1 enable.idempotence=false"},

@@ -66,7 +66,8 @@ func omissionReason(key string) string {
 }
 
 func (r *reader) readServer() (err error) {
-	if r.server, err = readProperties(r.files.Server, "broker", isBrokerKey); err != nil {
+	isKnown := func(key string) bool { return isBrokerKey(key) && !config.IsClientKey(key) }
+	if r.server, err = readProperties(r.files.Server, "broker", isKnown); err != nil {
 		return err
 	}
 	static, warnings, err := config.Load(slices.DeleteFunc(slices.Clone(r.server.all), func(p config.Property) bool { return !isSimulated(p.Key) }))

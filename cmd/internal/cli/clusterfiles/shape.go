@@ -35,6 +35,7 @@ func (r *reader) chooseShape() error {
 	}
 	listed, quorumKey := r.listedVoters()
 	c := &r.cluster
+	c.LacksELR = quorumKey == zooKeeperKey && !r.files.OdradekDefaults
 	c.Dedicated = quorumKey == zooKeeperKey || roles.Value != "" && !hasRole("controller")
 
 	defaultReplicas, _ := strconv.Atoi(r.values[replicasKey]) // 0 if it is not set

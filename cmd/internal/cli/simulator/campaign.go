@@ -93,7 +93,7 @@ func (o *simOptions) newCampaign(first, last uint64, program *host.Program) sim.
 }
 
 // printSimulation reports a simulation of a campaign that did not pass. With a plan file, it also
-// reports a permitted loss, which many generated plans provoke on purpose.
+// reports a permitted loss and a fault that hit no node, both of which are common in generated plans.
 func (o *simOptions) printSimulation(out io.Writer, seed uint64, r *result.Result, err error) {
 	switch {
 	case err != nil:
@@ -109,6 +109,14 @@ func (o *simOptions) printSimulation(out io.Writer, seed uint64, r *result.Resul
 		}
 	case o.planFile != "" && len(r.Lost()) > 0:
 		fmt.Fprintf(out, "seed=%d verdict=%s%s\n", seed, r.Verdict, verdict.LostField(len(r.Lost())))
+	}
+	if err != nil || o.planFile == "" {
+		return
+	}
+	for _, outcome := range r.Faults {
+		if len(outcome.Nodes) == 0 && outcome.Note != "" {
+			fmt.Fprintf(out, "seed=%d skipped %s (%s)\n", seed, outcome.Fault, outcome.Note)
+		}
 	}
 }
 

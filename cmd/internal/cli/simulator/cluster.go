@@ -216,7 +216,7 @@ func (o *clusterOptions) print(out io.Writer, reports []durability.Report, list 
 		for _, row := range r.Rows {
 			lost, duplicated, stopped := row.Figures()
 			remark := cmp.Or(row.Remark(), string(incidents.Survived))
-			if row.Lost > 0 && r.Status == incidents.Accepted {
+			if row.Remark() != "" && r.Status == incidents.Accepted {
 				remark = "accepted; " + remark
 			}
 			table.Row(r.Name, row.Class.Name, lost, duplicated, stopped, remark)
@@ -227,6 +227,10 @@ func (o *clusterOptions) print(out io.Writer, reports []durability.Report, list 
 		return err
 	}
 	fmt.Fprintf(out, "\n%s\n", &rows)
+	if lostSum > 0 {
+		findings.PrintWrapped(out, "advice:", "It names the keys of topics and producers. In a broker's file, "+
+			"flush.messages is log.flush.interval.messages, and replication.factor is default.replication.factor.")
+	}
 	for _, r := range reports {
 		if r.Ran() && r.Status != incidents.Survived {
 			findings.PrintWrapped(out, r.Name+":", r.Event)

@@ -37,8 +37,8 @@ func TestClusterWithoutResultsDoesNotPass(t *testing.T) {
 		t.Errorf("got the error %v, want exit code 3", err)
 	}
 	for name, want := range map[string]string{
-		"out":        "\nincidents=7 verdict=unknown survived=0 failed=0 not_applicable=4 not_reached=3 lost=0 duplicated=0 wall=",
-		"xml":        `tests="7" failures="0" errors="3" skipped="4"`,
+		"out":        "\nincidents=8 verdict=unknown survived=0 failed=0 not_applicable=5 not_reached=3 lost=0 duplicated=0 wall=",
+		"xml":        `tests="8" failures="0" errors="3" skipped="5"`,
 		"html":       "crash: not reached",
 		"crash.json": `"kind": "crash"`,
 	} {
