@@ -95,7 +95,8 @@ func (u *Uncopied) excuse(record verdict.LostRecord, ack leaderAck, faults []cha
 // faultOf returns the excuse that the faults between two times give a leader, or "". Those that leave
 // its process running also count if they have ended up to earlier before that.
 func (u *Uncopied) faultOf(leader int, faults []chaos.Outcome, from, to clock.Time, earlier time.Duration) oracle.Excuse {
-	suspects := append(u.view.controllersBetween(from.Add(-earlier), to), leader)
+	// The controller that expires the session may be elected only after the leader's last record.
+	suspects := append(u.view.controllersBetween(from.Add(-earlier), to.Add(earlier)), leader)
 	var silence time.Duration
 	var stopped, disturbed bool
 	for _, o := range faults {

@@ -75,3 +75,19 @@ func TestLossOfAcksOneIsExcusedBelowMinISR(t *testing.T) {
 		}
 	}
 }
+
+// In a compacted topic, the next record may count as kept although the same leader has lost it.
+func TestSessionOfAnIsolatedControllerExpiresAfterItsLastRecord(t *testing.T) {
+	const second = chaos.Duration(time.Second)
+	var found reported
+	v, p, acked := NewView(3, &found), history.Partition{Topic: "t0"}, clock.Time(30*second)
+	v.Plan = onePlan()
+	v.checkReport(nodeReport{"node-1", 0, guest.Line{Event: guest.EventReign, Leader: 1, LeaderEpoch: 1}}, nil)
+	v.checkReport(nodeReport{"node-2", clock.Time(32 * second), guest.Line{Event: guest.EventReign, Leader: 2, LeaderEpoch: 2}}, nil)
+	u := NewUncopied(v)
+	isolation := chaos.Outcome{Step: chaos.Step{At: 29 * second}, Fault: chaos.Fault{Kind: chaos.Isolate, For: 20 * second}, Nodes: []int{1}}
+	record := verdict.LostRecord{Partition: p, Acks: history.AcksOne, Acked: int64(acked), Resumed: int64(acked) + 1}
+	if got := u.excuse(record, leaderAck{at: acked, node: "node-1"}, []chaos.Outcome{isolation}); got != oracle.SessionExpired {
+		t.Errorf("got the excuse %q, want %q", got, oracle.SessionExpired)
+	}
+}
