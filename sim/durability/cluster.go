@@ -30,7 +30,7 @@ type Cluster struct {
 	// Voters is 1, 3 or 5, or 2 if there are two nodes. They are the first brokers, unless Dedicated is set.
 	Voters    int
 	Dedicated bool
-	// LacksELR is set for Kafka with ZooKeeper, which has no eligible leader replicas.
+	// LacksELR is set for a Kafka that is known to have no eligible leader replicas.
 	LacksELR bool
 	Settings map[string]string // of the brokers; those that a topic can override are in Classes
 	Classes  []Class

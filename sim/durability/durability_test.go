@@ -43,6 +43,17 @@ func TestEveryShapeHasValidPlans(t *testing.T) {
 	}
 }
 
+func TestIncidentsReachTheLastOfManyReplicas(t *testing.T) {
+	for _, name := range []string{"double-crash", "last-replica-crash", "last-replica-disk"} {
+		in, err := Find(name)
+		testutil.Must(t, err)
+		plan, err := in.Plan(&Cluster{Brokers: 5, Voters: 3, Dedicated: true, Classes: []Class{class("t", 5, 2, "all")}}, 1)
+		if err != nil || len(plan.Schedule) != 5 {
+			t.Errorf("%s: got the faults %v and the error %v, want a fault for each of five replicas", name, plan.Schedule, err)
+		}
+	}
+}
+
 // A script is a run in which each topic has two records: one from before the faults, and one from
 // their start.
 type script struct {

@@ -69,34 +69,36 @@ var All = []Incident{
 	},
 	{
 		// Three nodes that are also the voters keep no quorum in the incidents around this one.
-		Name: "double-crash", Event: "a follower is stopped, and both other replicas crash; the leader returns last",
+		Name: "double-crash", Event: "a follower is stopped, and all other replicas crash; the leader returns last",
 		OnKafka:    "with unclean elections, the order in which the nodes register decides whether records are lost.",
 		brokersMin: 3, remedies: []remedy{acksAll, electCleanly},
 		add: func(b *builder) {
 			b.stopFollowers(1)
 			b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(0), For: 2 * b.outage})
-			b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(2), For: b.step() + second})
+			for i := range b.followers() - 1 {
+				b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(i + 2), For: b.step() + second})
+			}
 			b.now += b.step()
 			b.restartFollowers(0)
 		},
 	},
 	{
-		Name: "last-replica-crash", Event: "two followers are stopped in turn, and the leader crashes; they return in the same order",
+		Name: "last-replica-crash", Event: "all followers are stopped in turn, and the leader crashes; they return in the same order",
 		OnKafka:    "before an unclean election, odradek waits briefly for a replica with a longer log. Kafka elects the first that runs.",
 		brokersMin: 3, remedies: []remedy{acksAll, electCleanly},
 		add: func(b *builder) {
-			b.stopFollowers(2)
-			b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(0), For: 2 * b.outage})
+			b.stopFollowers(b.followers())
+			b.add(chaos.Fault{Kind: chaos.Crash, Target: b.replica(0), For: chaos.Duration(b.followers()) * b.outage})
 			b.restartFollowers(b.outage)
 		},
 	},
 	{
-		Name: "last-replica-disk", Event: "up to two followers are stopped in turn, and the leader loses its disk",
+		Name: "last-replica-disk", Event: "all followers are stopped in turn, and the leader loses its disk",
 		OnKafka: "odradek elects an eligible leader replica (KIP-966), as new clusters do since Kafka 4.1. " +
 			"Without that, Kafka elects the empty replica, and loses all records even with min.insync.replicas=2.",
 		brokersMin: 2, needsELR: true, remedies: []remedy{acksAll, replicate(safeReplicas), requireTwo, electCleanly},
 		add: func(b *builder) {
-			b.stopFollowers(min(2, b.cluster.Brokers-1))
+			b.stopFollowers(b.followers())
 			b.loseDisk()
 			b.restartFollowers(0)
 		},
@@ -159,6 +161,16 @@ func (b *builder) step() chaos.Duration { return 3*second + b.lag }
 
 // replica selects the leader for 0, and otherwise a follower.
 func (b *builder) replica(i int) chaos.Selector { return chaos.Node(b.cluster.replicas(i + 1)[i]) }
+
+// followers returns the most followers that a partition has. It counts at least two if the brokers allow
+// that, so that an advised third replica meets the same faults.
+func (b *builder) followers() int {
+	replicas := min(safeReplicas, b.cluster.Brokers)
+	for _, class := range b.cluster.Classes {
+		replicas = max(replicas, class.ReplicationFactor)
+	}
+	return replicas - 1
+}
 
 func (b *builder) add(f chaos.Fault) {
 	f.At = b.now

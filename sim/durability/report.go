@@ -15,7 +15,7 @@ import (
 // AdvisedSuffix follows the name of an incident in that of its second run.
 const AdvisedSuffix = "-advised"
 
-var errLacksELR = errors.New("only odradek survives; Kafka with ZooKeeper may lose all records")
+var errLacksELR = errors.New("only odradek survives; this Kafka has no eligible leader replicas, and may lose all records")
 
 // A Simulator runs a named plan, and fills the recording.
 type Simulator func(name string, plan chaos.Plan, seen *sim.Recording) (*result.Result, error)
@@ -105,7 +105,7 @@ func (r *Report) conclude() {
 	}
 }
 
-// Accept keeps the losses, and the known risk of ZooKeeper, from failing the checklist. It does not excuse
+// Accept keeps the losses, and the known risk of an older Kafka, from failing the checklist. It does not excuse
 // another class without a result.
 func (r *Report) Accept() {
 	if r.Status != incidents.Failed && r.Status != incidents.NotReached {

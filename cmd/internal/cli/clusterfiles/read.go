@@ -79,6 +79,11 @@ func (f properties) get(keys ...string) (_ config.Property, isSet bool) {
 	return config.Property{}, false
 }
 
+func (f properties) isFalse(key string) bool {
+	p, _ := f.get(key)
+	return strings.EqualFold(p.Value, "false")
+}
+
 // keys returns the names of the keys that match.
 func (f properties) keys(matches func(key string) bool) (names []string) {
 	for key, name := range f.names {

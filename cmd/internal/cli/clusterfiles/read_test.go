@@ -60,6 +60,8 @@ func TestNotesStateWhatIsSimulated(t *testing.T) {
 		{files{Server: "min.insync.replicas=2", Topics: "topics: {a: {replication-factor: 3, config: {min.insync.replicas: 1}}}"}, "replication.factor=3 min.insync.replicas=1, for 1 topic: a"},
 		{files{Server: "min.insync.replicas=two"}, "error: server: line 1: Invalid value two"},
 		{files{Topics: "topics: {a: {config: {flush.messages: 0}}}"}, "error: topics:1: topic a: Invalid value 0"},
+		{files{Topics: "topics: {a: {replication-factor: 3}}"}, "class-2: replication.factor=1 min.insync.replicas=1, for 1 topic: (any that"},
+		{files{Topics: "topics: {a: {config: {min.insync.replica: 2}}}"}, "does not know them: min.insync.replica"},
 		{files{Topics: "topics: {}"}, "error: topics has no topics"},
 
 		{files{Server: "listeners=A://:1\nlog.dirs=/a"}, "do not depend on them: listeners, log.dirs"},
@@ -83,6 +85,14 @@ func TestNotesStateWhatIsSimulated(t *testing.T) {
 	}
 }
 
+func TestOlderKafkaLacksEligibleLeaderReplicas(t *testing.T) {
+	for line, want := range map[string]bool{"": false, "zookeeper.connect=a:1": true, "inter.broker.protocol.version=3.6": true, "eligible.leader.replicas.enable=FALSE": true} {
+		if c, _ := read(t, durability.Files{Server: threeVoters + line}); c.LacksELR != want {
+			t.Errorf("with %q, the cluster lacks them: got %t, want %t", line, c.LacksELR, want)
+		}
+	}
+}
+
 func TestSingleReplicaIsSyncedOnlyWithOdradeksDefaults(t *testing.T) {
 	for _, ours := range []bool{false, true} {
 		c, _ := read(t, durability.Files{OdradekDefaults: ours})
@@ -100,7 +110,7 @@ func TestTopicsWithEqualSettingsShareAClass(t *testing.T) {
 	for i := range 5000 {
 		fmt.Fprintf(&topics, "  t%d: {partitions: %d, replication-factor: %d, config: {retention.ms: %d}}\n", i, i+1, 3-i%10/9, i+1)
 	}
-	c, notes := read(t, durability.Files{Server: "min.insync.replicas=2", Topics: topics.String()})
+	c, notes := read(t, durability.Files{Server: "min.insync.replicas=2\nauto.create.topics.enable=false", Topics: topics.String()})
 	if want := "replication.factor=3 min.insync.replicas=2, for 4,501 topics: explicit, t0,"; !strings.Contains(notes, want) || len(c.Classes) != 2 {
 		t.Errorf("got\n%s\nwant two classes, and %q", notes, want)
 	}

@@ -10,19 +10,25 @@ import (
 	"github.com/dustin/go-humanize/english"
 )
 
-const rolesKey, zooKeeperKey = "process.roles", "zookeeper.connect"
+const (
+	rolesKey      = "process.roles"
+	zooKeeperKey  = "zookeeper.connect"
+	protocolKey   = "inter.broker.protocol.version"
+	elrKey        = "eligible.leader.replicas.enable"
+	autoCreateKey = "auto.create.topics.enable"
+)
 
 var (
 	// quorumKeys list the controllers, in order of precedence.
 	quorumKeys = []string{"controller.quorum.voters", "controller.quorum.bootstrap.servers", zooKeeperKey}
-	shapeKeys  = append([]string{rolesKey}, quorumKeys...)
+	shapeKeys  = append([]string{rolesKey, protocolKey, elrKey, autoCreateKey}, quorumKeys...)
 	// sizeKeys need at least as many brokers as their value.
 	sizeKeys = []string{replicasKey, minInsyncKey, "offsets.topic.replication.factor", "transaction.state.log.replication.factor"}
 )
 
 const (
 	nodesMax = 9 // of a plan
-	// involvedMax is the number of brokers that an incident hits, apart from a power loss.
+	// involvedMax is the number of brokers that an incident hits, unless a topic has more replicas.
 	involvedMax = 3
 )
 
@@ -35,7 +41,8 @@ func (r *reader) chooseShape() error {
 	}
 	listed, quorumKey := r.listedVoters()
 	c := &r.cluster
-	c.LacksELR = quorumKey == zooKeeperKey && !r.files.OdradekDefaults
+	_, beforeKafka4 := r.server.get(zooKeeperKey, protocolKey)
+	c.LacksELR = (beforeKafka4 || r.server.isFalse(elrKey)) && !r.files.OdradekDefaults
 	c.Dedicated = quorumKey == zooKeeperKey || roles.Value != "" && !hasRole("controller")
 
 	defaultReplicas, _ := strconv.Atoi(r.values[replicasKey]) // 0 if it is not set
@@ -77,7 +84,7 @@ func (r *reader) chooseShape() error {
 		return fmt.Errorf("a simulation of this cluster has at most %d brokers, but a topic has %d replicas", room, replicas)
 	}
 	if c.Brokers < brokers {
-		remarks = append(remarks, fmt.Sprintf("They stand for %d brokers, because an incident hits at most %d.", brokers, involvedMax))
+		remarks = append(remarks, fmt.Sprintf("They stand for %d brokers, because an incident hits at most %d.", brokers, max(replicas, involvedMax)))
 	}
 	switch {
 	case quorumKey == zooKeeperKey:

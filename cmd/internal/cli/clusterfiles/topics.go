@@ -32,10 +32,12 @@ func (r *reader) readTopics() error {
 	if err != nil {
 		return err
 	}
-	var others []string
+	var others, unknowns []string
 	for _, t := range state.DeclaredTopics() {
 		for key, value := range t.Config {
-			if !slices.Contains(topicKeys, key) {
+			if config.Lookup(config.ScopeTopic, key) == nil {
+				unknowns = append(unknowns, key)
+			} else if !slices.Contains(topicKeys, key) {
 				others = append(others, key)
 			} else if err := config.Check(config.ScopeTopic, key, value); err != nil {
 				return fmt.Errorf("%s: topic %s: %w", t.Position, t.Name, err)
@@ -46,7 +48,11 @@ func (r *reader) readTopics() error {
 	if r.topics == nil {
 		return fmt.Errorf("%s has no topics; omit --topics to test a topic with the brokers' defaults", r.files.Topics)
 	}
+	if !r.server.isFalse(autoCreateKey) {
+		r.topics = append(r.topics, topic{name: "(any that is created automatically)"})
+	}
 	r.omit(r.files.Topics, irrelevant, others)
+	r.omit(r.files.Topics, unknown, unknowns)
 	return nil
 }
 
