@@ -11,7 +11,7 @@ import (
 // broker package outside the directories of libraries must have an entry.
 var allowed = map[string][]string{
 	"broker/controller/internal/datadir":  {"broker/config", "broker/controller/decide", "broker/env", "broker/metadata"},
-	"broker/controller/internal/raftnode": {"broker/env", "broker/base/broadcast", "broker/base/silence"},
+	"broker/controller/internal/raftnode": {"broker/env", "broker/env/sometimes", "broker/base/broadcast", "broker/base/silence"},
 
 	"broker/env":                  {},
 	"broker/env/osenv":            {"broker/env"},

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -36,7 +37,7 @@ func NewMaintenance(plan *chaos.Plan, view *View) *Maintenance {
 		m.limit += handoverHeartbeats * heartbeat
 	}
 	for _, e := range plan.Extremes {
-		for key := range e.Replaced {
+		for _, key := range slices.Sorted(maps.Keys(e.Replaced)) {
 			prefix, _, _ := strings.Cut(key, ".")
 			m.over = m.over || slices.Contains([]string{"broker", "controller", "replica"}, prefix)
 		}
