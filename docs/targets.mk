@@ -15,6 +15,6 @@ help: ## list the targets
 	    if ($$1 ~ "^(" part[2] ")$$") { text[i] = text[i] sprintf("  make %-17s %s\n", $$1, $$2); break } } } \
 	  END { for (i = 1; i <= n; i++) if (text[i]) printf "%s%s:\n%s", (i > 1 ? "\n" : ""), title[i], text[i] }' $(MAKEFILE_LIST)
 
-docs: bin/go.work ## update the generated pages: checks.md, command-line.md, configuration.md, the key lists of compatibility.md, faults.md, metrics.md, plans.md, scenarios.md, the benchmark reports and the README's figures
+docs: bin/go.work ## update the generated pages: checks.md, command-line.md, configuration.md, the API table of compatibility.md, faults.md, metrics.md, plans.md, scenarios.md, the benchmark reports and the README's figures
 	$(GO_TEST) ./bench/internal/results -count=1 -run '^TestPublishedPagesMatchTheirResults$$' -args -rewrite
 	$(GO_TEST) ./cmd/odradek -count=1 -run '^TestGeneratedPages$$' -args -rewrite

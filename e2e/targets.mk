@@ -30,7 +30,7 @@ tiering-test: bin/go.work ## test tiered storage on SeaweedFS, and kill it and b
 bin/seaweedfs/bin/weed:
 	micromamba create -y -q -p "$(CURDIR)/bin/seaweedfs" -c conda-forge seaweedfs=4.18
 
-examples-test: build ## run the examples of docs/stream-and-batch.md and docs/testing-a-service.md; installs Java, Maven, PostgreSQL and Python's venv (Debian) if missing
+examples-test: build ## run the commands of examples/stream-and-batch/README.md and docs/testing-a-service.md; installs Java, Maven, PostgreSQL and Python's venv (Debian) if missing
 	@command -v javac >/dev/null && command -v mvn >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends openjdk-25-jdk-headless maven; }
 	@python3 -c 'import ensurepip' 2>/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends python3-venv; }
 	@ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || { apt-get update -q && apt-get install -y -q --no-install-recommends postgresql; }

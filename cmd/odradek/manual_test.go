@@ -121,7 +121,8 @@ func configurationPage() string {
 	var page strings.Builder
 	page.WriteString("# Configuration\n\nThis page is generated from the key definitions by `make docs`. The keys have Kafka's names and, unless stated otherwise, Kafka's meanings and defaults.\n\n" +
 		"A node reads its configuration from a properties file (`odradek serve --config FILE`) and from `--set KEY=VALUE`. Keys marked *dynamic* can be changed while nodes run, with `odradek config` or any Kafka tool. " +
-		"Keys marked *no effect* are accepted so that existing files load. Keys that start with `internal.` are for tests and for the broker's own state, and are not listed.\n")
+		"Keys marked *no effect* are accepted so that existing files load. Keys that start with `internal.` are for tests and for the broker's own state, and are not listed.\n\n" +
+		"A node starts only with `--data`, `log.dirs` or `log.dir`. It does not use Kafka's default for `log.dir`.\n")
 	for _, s := range []struct {
 		title string
 		scope config.Scope
@@ -136,7 +137,7 @@ func configurationPage() string {
 			}
 		}
 	}
-	return page.String()
+	return page.String() + rejectedKeys() + ignoredKeys()
 }
 
 func keyDefault(key *config.Key) string {
@@ -186,7 +187,7 @@ func TestCommandsInPages(t *testing.T) {
 		t.Fatal("no pages", err)
 	}
 	seen := 0
-	for _, path := range append(paths, repository+"/README.md", repository+"/CONTRIBUTING.md") {
+	for _, path := range append(paths, repository+"/README.md", repository+"/CONTRIBUTING.md", repository+"/examples/stream-and-batch/README.md") {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

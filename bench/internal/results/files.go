@@ -84,7 +84,7 @@ func (p Pages) Write() (err error) {
 
 // Published generates the files that depend on the published results of the repository at root.
 func Published(root string) (Pages, error) {
-	pages, reports := Pages{}, map[string]*Report{}
+	pages, headline := Pages{}, &Report{}
 	sources, err := filepath.Glob(filepath.Join(root, PublishedDir, "*.json"))
 	if err != nil {
 		return nil, err
@@ -95,9 +95,11 @@ func Published(root string) (Pages, error) {
 			return nil, err
 		}
 		pages.Add(source, r)
-		reports[strings.TrimSuffix(filepath.Base(source), ".json")] = r
+		if filepath.Base(source) == headlineReport+".json" {
+			headline = r
+		}
 	}
-	table, err := headlineTable(reports)
+	table, err := headlineTable(headline)
 	if err != nil {
 		return nil, err
 	}

@@ -37,6 +37,15 @@ func TestPublishedPagesMatchTheirResults(t *testing.T) {
 	}
 }
 
+func TestReadmeRejectsARowWithoutRatio(t *testing.T) {
+	report, err := Load(filepath.Join("../../..", PublishedDir, headlineReport+".json"))
+	testutil.Must(t, err)
+	report.Row(headlines[0].row).Results[0].Disturbed = "other programs used the cores"
+	if table, err := headlineTable(report); err == nil || !strings.Contains(err.Error(), "a round was disturbed") {
+		t.Errorf("got the table %q and the error %v, want an error that names the disturbed round", table, err)
+	}
+}
+
 var bothSides = []string{Odradek, Kafka}
 
 func sampleRun() Run {
