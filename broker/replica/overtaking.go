@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"hash/crc32"
+	"hash/fnv"
 	"sync"
 	"time"
 
@@ -43,7 +43,9 @@ func SequencesOf(topic string, partition int32, records []byte) SequenceRange {
 	if err != nil || batch.ProducerID() < 0 || batch.BaseSequence() < 0 || batch.LastOffsetDelta() < 0 {
 		return SequenceRange{}
 	}
-	first := sequenceKey{batch.ProducerID(), crc32.ChecksumIEEE([]byte(topic)), partition, batch.BaseSequence(), batch.ProducerEpoch()}
+	name := fnv.New32a() // Unlike a CRC, it does not allocate.
+	_, _ = name.Write([]byte(topic))
+	first := sequenceKey{batch.ProducerID(), name.Sum32(), partition, batch.BaseSequence(), batch.ProducerEpoch()}
 	return SequenceRange{first, batch.LastOffsetDelta() + 1}
 }
 
