@@ -66,30 +66,92 @@ func (c *firewalledCluster) copiesInTopic() map[string]int {
 	}
 }
 
+// longestGap watches the writer for some time, and returns the longest wait for an acknowledgement.
+func (w *acksOneWriter) longestGap(watch time.Duration) (longest time.Duration) {
+	count, since := w.count(), time.Now()
+	for end := since.Add(watch); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		if longest = max(longest, time.Since(since)); w.count() > count {
+			count, since = w.count(), time.Now()
+		}
+	}
+	return longest
+}
+
+func (c *firewalledCluster) wantAcknowledgedRecords(w *acksOneWriter, copiesMax int) {
+	c.t.Helper()
+	copies := c.copiesInTopic()
+	for _, value := range w.acknowledged {
+		if copies[value] == 0 || copies[value] > copiesMax {
+			c.t.Fatalf("the topic has %d copies of the acknowledged record %s, want 1 to %d", copies[value], value, copiesMax)
+		}
+	}
+}
+
+func setMinInsync(t *testing.T, admin *kadm.Client, value string) {
+	responses, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "min.insync.replicas", Value: &value}}, "t")
+	testutil.Must(t, err)
+	testutil.Must(t, responses[0].Err)
+}
+
 func TestAcksOneContinuesWithoutQuorumAndFollowers(t *testing.T) {
-	inBubble(t, nil, func(t *testing.T, c *firewalledCluster) {
-		create(t.Context(), t, c.client(), "t", []int32{3, 1, 2})
-		w := c.startAcksOneWriter()
-		time.Sleep(2 * time.Second)
-		c.block(syscall.ECONNREFUSED, func(int, string) bool { return true })
-		time.Sleep(12 * time.Second)
-		for range 6 {
-			before := w.count()
-			time.Sleep(3 * time.Second)
-			if w.count() == before {
-				t.Error("no write was acknowledged for 3 s, although the leader runs")
-			}
-		}
-		w.stop()
-		c.block(nil, nil)
-		time.Sleep(20 * time.Second)
-		copies := c.copiesInTopic()
-		for _, value := range w.acknowledged {
-			if copies[value] != 1 {
-				t.Fatalf("the topic has %d copies of record %s, want 1", copies[value], value)
-			}
-		}
-	})
+	for name, fault := range map[string]func(t *testing.T, c *firewalledCluster){
+		"both crash": func(_ *testing.T, c *firewalledCluster) {
+			c.block(syscall.ECONNREFUSED, func(int, string) bool { return true })
+		},
+		"one is stopped, and the other vanishes": func(t *testing.T, c *firewalledCluster) {
+			testutil.Must(t, c.brokers[1].Shutdown(t.Context()))
+			time.Sleep(2 * time.Second)
+			c.silence(3, 2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, nil, func(t *testing.T, c *firewalledCluster) {
+				create(t.Context(), t, c.client(), "t", []int32{3, 1, 2})
+				w := c.startAcksOneWriter()
+				time.Sleep(2 * time.Second)
+				fault(t, c)
+				if gap := w.longestGap(30 * time.Second); gap > 3*time.Second {
+					t.Errorf("no write was acknowledged for %v of simulated time, although the leader runs", gap)
+				}
+				w.stop()
+				c.block(nil, nil)
+				time.Sleep(20 * time.Second)
+				c.wantAcknowledgedRecords(w, 1)
+			})
+		})
+	}
+}
+
+func TestCleanStopWaitsOnlyForASuccessor(t *testing.T) {
+	for name, test := range map[string]struct {
+		replicas     []int32
+		want, within int
+	}{
+		"another follower is healthy": {[]int32{1, 4, 5}, 5, 1},
+		"the only follower returns":   {[]int32{1, 4}, 4, 9},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTwoBrokers(t, func(t *testing.T, c *firewalledCluster) {
+				create(t.Context(), t, c.client(), "t", test.replicas)
+				setMinInsync(t, kadm.NewClient(c.client()), "1")
+				w := c.startAcksOneWriter()
+				defer w.stop()
+				time.Sleep(2 * time.Second)
+				c.block(syscall.ECONNREFUSED, func(from int, to string) bool { return from == 4 && to == "node1:9092" })
+				time.AfterFunc(6*time.Second, func() { c.block(nil, nil) })
+				time.Sleep(500 * time.Millisecond)
+				start := time.Now()
+				testutil.Must(t, c.brokers[1].Shutdown(t.Context()))
+				took, leader := time.Since(start), c.brokers[2].controller.Image().Topic("t").Partition(0).Leader
+				if took > time.Duration(test.within)*time.Second || int(leader) != test.want {
+					t.Errorf("got leader %d after %v of simulated time, want %d within %d s", leader, took, test.want, test.within)
+				}
+				time.Sleep(10 * time.Second)
+				w.stop()
+				c.wantAcknowledgedRecords(w, 2)
+			})
+		})
+	}
 }
 
 func TestIsolatedLeaderDoesNotTakeTheLeaseItself(t *testing.T) {
@@ -138,6 +200,19 @@ func TestPlannedChangeOfLeaderKeepsRecordsWithAcksOne(t *testing.T) {
 				move(t.Context(), t, admin, []int32{2, 1, 3})
 			},
 		},
+		"election below min.insync.replicas": {
+			settings: []config.Property{{Key: "min.insync.replicas", Value: "3"}},
+			change: func(t *testing.T, c *firewalledCluster, admin *kadm.Client) {
+				move(t.Context(), t, admin, []int32{2, 1, 3})
+				testutil.Must(t, c.brokers[3].Shutdown(t.Context()))
+				time.Sleep(2 * time.Second)
+				results, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}})
+				testutil.Must(t, err)
+				testutil.Must(t, results["t"][0].Err)
+				time.Sleep(time.Second)
+				setMinInsync(t, admin, "2")
+			},
+		},
 		"maintenance": {change: func(t *testing.T, _ *firewalledCluster, admin *kadm.Client) {
 			responses, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: config.MaintenanceNodes, Value: new("1,3")}})
 			testutil.Must(t, err)
@@ -161,12 +236,7 @@ func TestPlannedChangeOfLeaderKeepsRecordsWithAcksOne(t *testing.T) {
 				if p := c.brokers[2].controller.Image().Topic("t").Partition(0); p.Leader != 2 || w.count() < 200 {
 					t.Errorf("got %+v and %d acknowledged records, want leader 2 and at least 200", p, w.count())
 				}
-				copies := c.copiesInTopic()
-				for _, value := range w.acknowledged {
-					if copies[value] == 0 {
-						t.Errorf("record %s was acknowledged, and is lost", value)
-					}
-				}
+				c.wantAcknowledgedRecords(w, 2)
 			})
 		})
 	}

@@ -173,7 +173,10 @@ func (c *Controller) BrokerEpoch() int64 { return c.epoch.Load() }
 // other nodes may already lead partitions that this node believes it leads.
 func (c *Controller) InSession() bool {
 	session := time.Duration(c.session.Load())
-	return session > 0 && time.Since(c.UpToDate()) < session
+	if c.defaultSession {
+		session = min(session, shortLease)
+	}
+	return time.Since(c.UpToDate()) < session
 }
 
 // UpToDate returns the last time at which this node's metadata was known to be current: its

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/base/pause"
+	"odradek/broker/config"
 	"odradek/broker/controller/decide"
 	"odradek/broker/protocol/health"
 )
@@ -43,7 +44,7 @@ func (c *Controller) Lease() health.Lease {
 	if l.leaving.Load() {
 		return health.NoLease
 	}
-	if !c.InSession() {
+	if time.Since(c.UpToDate()) >= time.Duration(c.session.Load()) { // A node with a lease is not fenced early.
 		if c.cfg.Orphaned() {
 			return health.Held // Any controller has ended its session by now, as Kafka's would have.
 		}
@@ -93,24 +94,17 @@ func (c *Controller) updateLease(resp *kmsg.BrokerHeartbeatResponse, sentAt time
 	}
 }
 
-// giveUpLease permanently stops acknowledging alone, and waits until the in-sync replicas have all
-// tails. It does not wait for long: a follower may be stuck, and the controller prefers the others.
+// giveUpLease permanently stops acknowledging alone, and waits until each tail has an heir. A follower
+// that is stuck for longer than a default session has left the ISR, unless there is no controller.
 func (c *Controller) giveUpLease(ctx context.Context) {
 	c.lease.leaving.Store(true)
-	ctx, cancel := context.WithTimeout(ctx, health.Patience(c.cfg.SessionTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(c.cfg.SessionTimeout, config.Defaults().Control.SessionTimeout))
 	defer cancel()
-	for c.lease.used.Load() && slices.ContainsFunc(c.cfg.Tails(), c.isBeingCopied) {
+	awaitsHeir := func(tail health.Tail) bool { return decide.AwaitsHeir(c.Image(), c.cfg.NodeID, tail) }
+	for c.lease.used.Load() && slices.ContainsFunc(c.cfg.Tails(), awaitsHeir) {
 		if !pause.For(ctx, shutdownPoll) {
-			c.cfg.Logger.Warn("stopping before all in-sync replicas have the records that were acknowledged with acks=1")
+			c.cfg.Logger.Warn("stopping before an in-sync replica has the records that were acknowledged with acks=1")
 			return
 		}
 	}
-}
-
-// isBeingCopied reports whether an in-sync follower lacks a tail.
-func (c *Controller) isBeingCopied(tail health.Tail) bool {
-	partition := c.Image().Topic(tail.Topic).Partition(tail.Index)
-	return partition != nil && slices.ContainsFunc(partition.ISR, func(node int32) bool {
-		return node != c.cfg.NodeID && !slices.Contains(tail.CopiedBy, node)
-	})
 }

@@ -281,7 +281,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 		session := sessionTimeoutOf(resp, c.cfg.SessionTimeout)
 		pause, expiry := min(c.cfg.HeartbeatInterval, session/2), sentAt.Add(session)
 		if c.defaultSession {
-			session, pause = min(session, shortLease), min(pause, shortLease/3)
+			pause = min(pause, shortLease/3)
 		}
 		if resp.IsFenced {
 			c.session.Store(0)

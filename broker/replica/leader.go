@@ -31,6 +31,8 @@ type leaderState struct {
 	isr       isrState
 	// minISR is min.insync.replicas as configured.
 	minISR int
+	// copiedEnd is the last offset that was passed to confirmCopied.
+	copiedEnd int64
 }
 
 // newLeaderState returns the state for a new leader epoch. before is this node's state in the

@@ -123,7 +123,10 @@ func (m *leaderMachine) check(t *rapid.T) {
 	want := m.state.committable(m.end, func(f *progress) bool {
 		return !m.fenced[f.id] && m.now.Sub(m.model.follower(f.id).caughtUpAt()) <= modelLagMax
 	})
-	got := m.state.highWatermark(m.end, m.now, modelLagMax, m.eligible)
+	got, commits := m.state.highWatermark(m.end, m.now, modelLagMax, m.eligible)
+	if !commits {
+		got = -1
+	}
 	if got != want {
 		t.Fatalf("high watermark = %d, want %d", got, want)
 	}

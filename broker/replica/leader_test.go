@@ -57,7 +57,11 @@ func TestHighWatermarkIsMinimumOverMaximalISR(t *testing.T) {
 			if test.now.IsZero() {
 				test.now = time.Unix(1001, 0)
 			}
-			if got := l.highWatermark(20, test.now, 30*time.Second, test.eligible); got != test.want {
+			got, commits := l.highWatermark(20, test.now, 30*time.Second, test.eligible)
+			if !commits {
+				got = -1
+			}
+			if got != test.want {
 				t.Errorf("high watermark %d, want %d", got, test.want)
 			}
 		})

@@ -95,7 +95,11 @@ func (p *Partition) Log() *commitlog.Log { return p.onlineLog() }
 // advanceHighWatermark advances the high watermark as far as the replicas allow, completes the
 // appends that it passes, and wakes readers. p.mu is held and this node is the leader.
 func (p *Partition) advanceHighWatermark(now time.Time) {
-	mark := p.lead.highWatermark(p.localEnd(), now, p.manager.cfg.ReplicaLagTimeMax, p.mayJoin)
+	mark, commits := p.lead.highWatermark(p.localEnd(), now, p.manager.cfg.ReplicaLagTimeMax, p.mayJoin)
+	if !commits {
+		p.confirmCopied(mark)
+		return
+	}
 	if mark <= p.highWatermark || !p.require(p.verifyCommit(mark, now)) {
 		return
 	}

@@ -43,7 +43,7 @@ type replication struct {
 
 	// The requests that wait for the high watermark, for an fsync only, and for the low watermark.
 	uncommitted, unsynced, deletions pendingQueue
-	// unconfirmed holds the appends with acks=1 that wait for the high watermark or for the node's
+	// unconfirmed holds the appends with acks=1 that wait for the in-sync followers or for the node's
 	// lease. leaseWatched is set while a check of the lease is scheduled.
 	unconfirmed  pendingQueue
 	leaseWatched bool
@@ -52,7 +52,7 @@ type replication struct {
 	tailEnd atomic.Int64
 	// withdrawn is set while no follower is offered as the successor, and may be read without the lock.
 	// withdrawalStepAt is when it was set, or else when an ending lease first made an append wait. The
-	// high watermark has not advanced since.
+	// in-sync followers have not advanced since.
 	withdrawn        atomic.Bool
 	withdrawalStepAt time.Time
 	completions      completions

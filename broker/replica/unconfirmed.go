@@ -10,14 +10,14 @@ import (
 // it can't have been replaced, and won't be any sooner than in Kafka. After a pause, or while it is cut off
 // or demoted, it might otherwise acknowledge records that it has to truncate when it learns of its successor.
 //
-// Without the lease, the append completes when the high watermark passes it, so writes continue while
-// the metadata quorum is unavailable. It also completes when the lease is granted: the metadata is
-// current then, and the append would have failed if the replica had stopped leading. If no controller
-// responds for a whole session, the node takes the lease itself, because Kafka accepts such writes too.
+// Without the lease, the append completes when the in-sync followers have it. It also completes when the
+// lease is granted: the metadata is current then, and the append would have failed if the replica had
+// stopped leading. A lease lasts for a session. If no controller has responded by then, and no peer says
+// that the node was fenced, it takes the lease itself, because Kafka accepts such writes too.
 //
 // While the lease is ending, appends wait too, so that followers can copy the tail and take over. That is
-// of no use if the high watermark is stuck and the controller does not move the partition. The leader then
-// withdraws the partition from the handover, and uses the lease again until the high watermark advances.
+// of no use if they are stuck and the controller does not move the partition. The leader then withdraws
+// the partition from the handover, and uses the lease again until they advance.
 
 // handoverWait is how long a stuck partition stays in the handover.
 const handoverWait = 2 * health.ReviewInterval
@@ -34,6 +34,21 @@ func (p *replicaState) awaitConfirmation(a *PendingAppend) bool {
 	p.unconfirmed.add(a)
 	p.watchLease()
 	return true
+}
+
+// confirmCopied completes the appends before end, which the in-sync followers have although they are too
+// few to commit them. These remain part of the tail, because another follower needs only the committed
+// records to join the ISR. p.mu is held and this node is the leader.
+func (p *replicaState) confirmCopied(end int64) {
+	if len(p.lead.isr.committed) == 1 || end <= max(p.highWatermark, p.lead.copiedEnd) {
+		return
+	}
+	p.lead.copiedEnd = end
+	p.endWithdrawal()
+	p.unconfirmed.release(end, func(a *PendingAppend) {
+		p.tailEnd.Store(max(p.tailEnd.Load(), a.required))
+		p.succeed(a)
+	})
 }
 
 // watchLease schedules checks of the lease for as long as appends wait for it. p.mu is held.
@@ -57,7 +72,7 @@ func (p *replicaState) watchLease() {
 func (p *replicaState) extendTail(end int64) bool {
 	before := p.tailEnd.Load()
 	p.tailEnd.Store(max(before, end)) // first, so that Tails can't miss it if the lease is just ending
-	if lease := p.manager.lease(); lease == health.Held || lease == health.Ending && (p.lead.underMinISR() || p.withdraw()) {
+	if lease := p.manager.lease(); lease == health.Held || lease == health.Ending && p.withdraw() {
 		return true
 	}
 	p.tailEnd.Store(before)

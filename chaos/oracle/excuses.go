@@ -37,12 +37,12 @@ const (
 	OldAddresses       Excuse = "old-addresses"
 	AwaitsOutsider     Excuse = "awaits-outsider"
 	NoQuorum           Excuse = "no-quorum"
+	NeverFormed        Excuse = "never-formed"
 	LeaderCrashed      Excuse = "leader-crashed"
 	LeaderDisk         Excuse = "leader-disk"
 	SessionExpired     Excuse = "session-expired"
 	StoppedUncopied    Excuse = "stopped-uncopied"
 	OlderLeader        Excuse = "older-leader"
-	MovedUnderMinISR   Excuse = "moved-under-min-isr"
 )
 
 // Excuses returns the condition of each excuse.
@@ -78,12 +78,12 @@ func Excuses() map[Excuse]string {
 		OldAddresses:       "All nodes have changed their addresses. Each producer of the topic waits so long between attempts that it can't try every old address, and then a bootstrap server, before the heal phase ends.",
 		AwaitsOutsider:     "The partition needs the log of one of its last in-sync replicas, whose node is outside the core.",
 		NoQuorum:           "The core lacks a majority of the voters. It then only has to accept writes with acks=1, on leaders that have kept running.",
+		NeverFormed:        "The cluster has never had a controller. Forming it needs all of its first voters, and one of them is outside the core.",
 		LeaderCrashed:      "The partition's leader crashed before its followers had copied a record with acks=1.",
 		LeaderDisk:         "The disk of the partition's leader had a fault before its followers had copied a record with acks=1.",
 		SessionExpired:     "The partition's leader was paused, or cut off from the controller, for so long that its session may have expired.",
 		StoppedUncopied:    "The partition's leader was stopped while another fault may have kept its followers from copying a record with acks=1.",
 		OlderLeader:        "The partition's leader ran the previous release, which does not hand over before a planned change of leader.",
-		MovedUnderMinISR:   "The partition had fewer in-sync replicas than min.insync.replicas. Its leader then acknowledges records with acks=1 even during a handover.",
 		StaticRejoin:       "A partition was added to a topic of a classic group whose static members restart, and was never processed. As in Kafka, a static leader that restarts gets no rebalance, so it can miss the partition until the next one.",
 	}
 }

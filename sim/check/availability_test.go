@@ -62,6 +62,19 @@ func TestPartitionMustAcceptTheWritesThatItsSettingsAllow(t *testing.T) {
 	}
 }
 
+func TestCoreNeedNotFormAClusterWithoutOneOfItsFirstVoters(t *testing.T) {
+	var found reported
+	v := viewWithoutNode3(t, &found, "2", nil)
+	c := &Cluster{Plan: v.Plan, View: v}
+	if c.CoreDuties([]int{3}).Metadata {
+		t.Error("the core must change the metadata of a cluster that has never formed")
+	}
+	v.checkReport(nodeReport{"node-1", 0, guest.Line{Event: guest.EventReign, Leader: 1}}, nil)
+	if !c.CoreDuties([]int{3}).Metadata {
+		t.Error("the core need not change the metadata, although it has a majority of the voters")
+	}
+}
+
 func TestOutageIsNeedlessOnlyIfTheLastInSyncReplicasRun(t *testing.T) {
 	for _, test := range []struct {
 		minISR   string

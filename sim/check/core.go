@@ -15,6 +15,10 @@ import (
 // It covers the topics of the plan's producers, because other topics have clients that expect no further
 // writer.
 func (c *Cluster) CoreDuties(outsiders []int) workload.Duties {
+	if len(c.View.byTerm) == 0 && slices.ContainsFunc(outsiders, func(node int) bool { return node <= c.Plan.Cluster.InitialVoters() }) {
+		c.View.Ledger.Excuse("core-outage", oracle.NeverFormed, "the cluster")
+		return workload.Duties{}
+	}
 	duties := workload.Duties{Metadata: c.Plan.KeepsQuorum(outsiders)}
 	for _, p := range c.View.order {
 		if !slices.ContainsFunc(c.Plan.Producers, func(producer chaos.Producer) bool { return slices.Contains(producer.Topics, p.Topic) }) {

@@ -25,8 +25,6 @@ type leaderAck struct {
 	at     clock.Time
 	node   string
 	offset int64
-	// underMinISR is set if the ISR was smaller than min.insync.replicas.
-	underMinISR bool
 }
 
 // NewUncopied returns the check.
@@ -37,8 +35,7 @@ func NewUncopied(view *View) *Uncopied {
 // Acknowledged is called when a node acknowledges a batch with acks=1.
 func (u *Uncopied) Acknowledged(at clock.Time, node string, p history.Partition, offset int64) {
 	u.view.Ledger.Examined("needless-loss")
-	inSync := len(u.view.partitions[p].line.ISR)
-	u.acks[p] = append(u.acks[p], leaderAck{at, node, offset, inSync < u.view.Plan.MinInsyncReplicasMax(p.Topic)})
+	u.acks[p] = append(u.acks[p], leaderAck{at, node, offset})
 }
 
 // Check reports the first loss of each partition that no fault explains.
@@ -85,9 +82,6 @@ func (u *Uncopied) excuse(record verdict.LostRecord, ack leaderAck, faults []cha
 				return excuse
 			}
 		}
-	}
-	if ack.underMinISR {
-		return oracle.MovedUnderMinISR
 	}
 	return ""
 }

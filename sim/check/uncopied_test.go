@@ -60,22 +60,6 @@ func TestLossOfAcksOneNeedsAFaultOfTheLeader(t *testing.T) {
 	}
 }
 
-func TestLossOfAcksOneIsExcusedBelowMinISR(t *testing.T) {
-	for insync, want := range map[string]int{"2": 1, "3": 0} {
-		var found reported
-		v, p := NewView(3, &found), history.Partition{Topic: "t0"}
-		v.Plan = onePlan()
-		v.Plan.Cluster.Topics[0].Config = map[string]string{"min.insync.replicas": insync}
-		v.Take("node-2", 1, []byte(said(0, 0, 1, 0, 1, 2)))
-		u := NewUncopied(v)
-		u.Acknowledged(2, "node-1", p, 7)
-		u.Check([]verdict.LostRecord{{Partition: p, Offset: 7, Acks: history.AcksOne, Acked: 2, Resumed: 3}}, nil)
-		if len(found) != want {
-			t.Errorf("min.insync.replicas=%s: got the violations %v, want %d", insync, found, want)
-		}
-	}
-}
-
 // In a compacted topic, the next record may count as kept although the same leader has lost it.
 func TestSessionOfAnIsolatedControllerExpiresAfterItsLastRecord(t *testing.T) {
 	const second = chaos.Duration(time.Second)

@@ -83,6 +83,21 @@ func (t Tails) heirs(key tailKey, candidates nodeSet) nodeSet {
 	return candidates
 }
 
+// AwaitsHeir reports whether a partition has possible successors of its leader, but none that has the tail.
+func AwaitsHeir(image *metadata.Image, leader int32, tail health.Tail) bool {
+	partition := image.Topic(tail.Topic).Partition(tail.Index)
+	if partition == nil {
+		return false
+	}
+	successors := nodeSet(partition.ISR).minus(nodeSet{leader}).where(image.Active)
+	for _, avoided := range []nodeSet{partition.Removing, inMaintenance(image)} {
+		if others := successors.minus(avoided); len(others) > 0 {
+			successors = others
+		}
+	}
+	return len(successors) > 0 && !overlaps(successors, tail.CopiedBy)
+}
+
 // awaitsHandover reports whether a planned change must keep a partition's leader, because one of the
 // possible successors may lack records that it has acknowledged.
 func (s *Settings) awaitsHandover(image *metadata.Image, topic *metadata.Topic, index int32, successors nodeSet) bool {

@@ -65,8 +65,9 @@ type State struct {
 	// AloneFor is how long the node has reached neither a controller nor most other brokers, if they
 	// could continue without it.
 	AloneFor time.Duration
-	// Isolated means that it is alone, and that no broker responds or refuses its connections. One that
-	// refuses them is probably down, although a firewall can refuse them too.
+	// Isolated means that it is alone, that no broker responds or refuses its connections, and that most
+	// voters were running when it last heard of them. One that refuses them is probably down, although a
+	// firewall can refuse them too.
 	Isolated bool
 	// Outdated means that the node was fenced or demoted, and can't apply the metadata that records it.
 	Outdated bool
@@ -239,9 +240,20 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		s.Undialable = append(s.Undialable, m.cfg.NodeID)
 	}
 	if alone := detached && health.Most(len(s.Unreachable), len(active)) && m.cfg.Controller.Dispensable(); alone {
-		s.AloneFor, s.Isolated = m.State().AloneFor+m.patience/patienceTicks, len(s.Unreachable) == len(active) && !refused
+		s.AloneFor = m.State().AloneFor + m.patience/patienceTicks
+		s.Isolated = len(s.Unreachable) == len(active) && !refused && m.cfg.Controller.Dispensable(stoppedBrokers(image)...)
 	}
 	m.detached = detached
+}
+
+// stoppedBrokers returns the brokers that are fenced or shutting down.
+func stoppedBrokers(image *metadata.Image) (stopped []int32) {
+	for id, b := range image.Brokers {
+		if b.Serves() && !image.Active(id) {
+			stopped = append(stopped, id)
+		}
+	}
+	return stopped
 }
 
 // updatePeers returns the other active brokers in ascending order, and gives each an entry. A fenced
