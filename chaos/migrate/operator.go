@@ -232,9 +232,9 @@ func (o *operator) switchOver(ctx context.Context, move chaos.Move, report Repor
 			incomplete, undecided = false, false
 		}
 		if incomplete && interrupted && interruption != nil && interruption.Undo {
-			_, undoErr := mirror.UndoSwitch(ctx, o.source.options(o.dial), selection(), wait, true)
-			o.logf("switch --undo: ended with %v", undoErr)
-			if undoErr == nil || errors.Is(undoErr, mirror.ErrNothingToUndo) && !undecided {
+			undoErr := o.undoSwitch(ctx, "")
+			if undoErr == nil || errors.Is(undoErr, mirror.ErrNothingToUndo) && !undecided ||
+				errors.Is(undoErr, mirror.ErrUnsettled) && !errors.Is(undoErr, mirror.ErrCommitted) {
 				incomplete, undecided = false, false
 			}
 		}
@@ -258,6 +258,13 @@ func (o *operator) switchOver(ctx context.Context, move chaos.Move, report Repor
 	}
 }
 
+// undoSwitch runs `odradek mirror switch --undo`, and accepts the skipped input of these groups.
+func (o *operator) undoSwitch(ctx context.Context, accepted string) error {
+	_, err := mirror.UndoSwitch(ctx, o.source.options(o.dial), mirror.UndoOptions{Selection: selection(), Wait: wait, Execute: true, Accept: accepted})
+	o.logf("switch --undo: ended with %v", err)
+	return err
+}
+
 // trimmedCopies is the text that follows a partition's name in a switch's error if the target has
 // deleted records that the source still has.
 const trimmedCopies = ": the target has deleted its copies"
@@ -267,6 +274,9 @@ const trimmedCopies = ": the target has deleted its copies"
 func (o *operator) followAdvice(ctx context.Context, message string) error {
 	if strings.Contains(message, "paused") {
 		o.pauseMirrors(ctx, false, slices.Sorted(maps.Keys(*o.known.Load()))...)
+	}
+	if strings.Contains(message, "--accept-skipped-input") && !strings.Contains(message, context.Canceled.Error()) {
+		_ = o.undoSwitch(ctx, ".*") // otherwise the next switch has the groups repeat their input
 	}
 	if strings.Contains(message, "start with odradek mirror") {
 		kill := o.startMirror(ctx)

@@ -96,7 +96,6 @@ func (s *Switch) completeInterrupted(ctx context.Context) error {
 		return nil
 	}
 	for _, e := range s.interrupted {
-		e.Repeated = true
 		winner, err := s.log.abort(ctx, e)
 		if err == nil && winner != nil {
 			err = s.finish(ctx, winner)
@@ -168,9 +167,12 @@ func (s *Switch) conclude(ctx context.Context, failure error) error {
 	case winner != nil:
 		return s.finish(ctx, winner) // only the response to the commit was lost
 	case slices.ContainsFunc(s.entry.Topics, func(t movedTopic) bool { return s.entry.Fence == byACL && !t.Deny || t.Saved != nil && t.Saved.Kept }):
-		return fmt.Errorf("%w (the switch is undone; ACLs and settings that denied writes before it remain)", failure)
+		failure = fmt.Errorf("%w (the switch is undone; ACLs and settings that denied writes before it remain)", failure)
+	default:
+		failure = fmt.Errorf("%w (producers can write to the source again)", failure)
 	}
-	return fmt.Errorf("%w (producers can write to the source again)", failure)
+	_, err = s.log.settle(context.WithoutCancel(ctx), s.entry.Switch, groupChoice{})
+	return errors.Join(failure, err)
 }
 
 // record appends the switch's next phase to the journal. It fails if another process has aborted

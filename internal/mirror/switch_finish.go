@@ -2,12 +2,8 @@ package mirror
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"odradek/broker/config"
 )
@@ -120,7 +116,7 @@ func (j switchLog) abort(ctx context.Context, e *switchEntry) (winner *switchEnt
 			err = fmt.Errorf("%w: %w: run odradek mirror switch --undo --execute", ErrNotUndone, err)
 		}
 	}()
-	h, err := j.append(ctx, switchEntry{Switch: e.Switch, Phase: aborted, Repeated: e.Repeated})
+	h, err := j.append(ctx, switchEntry{Switch: e.Switch, Phase: aborted})
 	if err != nil {
 		return nil, err
 	}
@@ -141,66 +137,6 @@ func (j switchLog) abort(ctx context.Context, e *switchEntry) (winner *switchEnt
 	// Ignore the error: the controller has accepted the change, so a leader that can't confirm it
 	// now will still apply it.
 	_ = retryTimeout(attemptMin).retry(ctx, func(ctx context.Context) error { return confirmLifted(ctx, j.client, e.Fence, topics) })
-	_, err = j.append(ctx, switchEntry{Switch: e.Switch, Phase: undone})
+	_, err = j.append(ctx, switchEntry{Switch: e.Switch, Phase: undone, Unchecked: e.Groups != nil})
 	return nil, err
-}
-
-// ErrNothingToUndo is returned by UndoSwitch if no switch of the selected topics is incomplete.
-var ErrNothingToUndo = errors.New("no switch of these topics is incomplete")
-
-// UndoSwitch makes the source writable again after a switch was killed, and returns the topics of
-// that switch. It needs only the source. Unless execute is set, it changes nothing. A committed
-// switch can't be undone: the error then wraps [ErrCommitted].
-func UndoSwitch(ctx context.Context, source []kgo.Opt, selection Selection, wait time.Duration, execute bool) (topics []string, err error) {
-	client, err := kgo.NewClient(source...)
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	log := switchLog{client, source, retryTimeout(wait)}
-	incomplete, err := log.incomplete(ctx, selection)
-	if err != nil {
-		return nil, err
-	}
-	if len(incomplete) == 0 {
-		return nil, ErrNothingToUndo
-	}
-	var errs []error
-	for _, e := range incomplete {
-		winner := e
-		if execute {
-			winner, err = log.abort(ctx, e)
-		}
-		switch {
-		case err != nil:
-			return topics, err
-		case winner != nil && (execute || e.Phase == committed):
-			errs = append(errs, fmt.Errorf("%s: %w: repeat odradek mirror switch --execute to finish it", summarize(e.names()), ErrCommitted))
-		default:
-			topics = append(topics, e.names()...)
-		}
-	}
-	return topics, errors.Join(errs...)
-}
-
-// incomplete returns the switches of the selected topics that are neither finished nor undone. It
-// also returns undone switches whose topics are still read-only, which happens if a delayed request
-// set the fence after the undo.
-func (j switchLog) incomplete(ctx context.Context, selection Selection) ([]*switchEntry, error) {
-	h, err := j.read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var topics topicSet
-	err = j.timeout.retry(ctx, func(ctx context.Context) (err error) {
-		topics, err = describeTopics(ctx, j.client, func(name string) bool { return selection.Topic(name) && h.claims[name].owner != nil }, config.MirrorSource)
-		return err
-	})
-	found, seen := h.open(selection.Topic), map[*switchEntry]bool{}
-	for _, name := range topics.names() {
-		if e := h.claims[name].owner; e.Phase == undone && !seen[e] && strings.HasPrefix(topics[name].mirrorSource(), switchingPrefix) {
-			found, seen[e] = append(found, e), true
-		}
-	}
-	return found, err
 }

@@ -49,7 +49,9 @@ func (s *Switch) planGroups(ctx context.Context, v *survey) error {
 			}
 		}
 	}
-	s.planRepeated(v.history)
+	if err := s.planRepeated(ctx, v.history, view); err != nil {
+		return err
+	}
 	s.planRunningGroups(view)
 	return s.planGroupSettings(ctx, view)
 }

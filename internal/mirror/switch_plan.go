@@ -59,7 +59,7 @@ type Switch struct {
 	log     switchLog
 
 	interrupted []*switchEntry          // earlier switches of the selected topics that are still open
-	repeated    map[string]*savedGroups // by topic, what the switch that this one repeats has saved
+	repeated    map[string]*switchEntry // by topic, the earlier switch whose unsettled groups this one inherits
 	selected    map[string]kadm.TopicID // the source's topics when the switch was planned
 	entry       switchEntry
 	fenced      bool         // the fence was requested, so it may be in place

@@ -3,6 +3,7 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -15,7 +16,7 @@ import (
 
 // A fence rejects a service's output, but not its commits. No group therefore gets a later position than
 // it had before the fence, unless it commits in transactions. The journal keeps those positions, because
-// the fence of a switch that was killed has rejected output too.
+// the fence of a switch that was killed or undone has rejected output too; see switch_unsettled.go.
 
 // outputGrace is the time between reading those positions and raising the fence. A consumer that commits
 // automatically does not wait for its producer, so output can still be in flight.
@@ -64,15 +65,20 @@ func (l *Link) limitToFence(ctx context.Context, byGroup map[string][]groupPosit
 }
 
 // notePositions chooses the latest positions that groups may have on the target, and adds them to the
-// switch's entry. They are the current ones, except in the topics of s.repeated.
+// switch's entry. They are the current ones, except for the groups that s.repeated has left unsettled.
+// The entry also gets the groups that are not selected, because the fence rejects their output too.
 func (s *Switch) notePositions(ctx context.Context) error {
 	if s.entry.Fence == manual {
 		return nil // no output is rejected
 	}
 	var v groupView
+	var others sourceGroups
 	var commits *commitWatch
 	err := s.timeout.retry(ctx, func(ctx context.Context) (err error) {
 		if commits, err = watchCommits(ctx, s.link.sourceClient); err != nil {
+			return err
+		}
+		if others, err = readSourceGroups(ctx, s.link.sourceClient, nil, func(name string) bool { return !s.link.options.Selection.Group(name) }); err != nil {
 			return err
 		}
 		v, err = s.link.readPositions(ctx, s.Topics, sameOffset)
@@ -82,27 +88,38 @@ func (s *Switch) notePositions(ctx context.Context) error {
 		return err
 	}
 	saved := &savedGroups{Positions: map[string]map[string][]savedPosition{}, Commits: map[int32]int64{}}
-	for group, positions := range v.positions {
-		for _, p := range positions {
-			if saved.Positions[p.Topic] == nil {
-				saved.Positions[p.Topic] = map[string][]savedPosition{}
+	maps.Copy(others.positions, v.source)
+	selected := setOf(s.Topics)
+	for group, response := range others.positions {
+		for _, at := range response.Fetched.Sorted() {
+			if earlier := s.repeated[at.Topic]; selected[at.Topic] && at.Err == nil && at.At >= 0 && (earlier == nil || !earlier.isUnsettled(group)) {
+				saved.add(at.Topic, group, savedPosition{at.Partition, at.At, []byte(at.Metadata)})
 			}
-			at, _ := v.source[group].Fetched.Lookup(p.Topic, p.Index)
-			saved.Positions[p.Topic][group] = append(saved.Positions[p.Topic][group], savedPosition{p.Index, at.At, []byte(at.Metadata)})
 		}
 	}
 	for topic, earlier := range s.repeated {
-		saved.Positions[topic] = earlier.Positions[topic]
+		for group, positions := range earlier.Groups.Positions[topic] {
+			if earlier.isUnsettled(group) {
+				saved.add(topic, group, positions...)
+			}
+		}
 	}
 	for p := range commits.next {
 		for _, earlier := range s.repeated {
-			commits.next[p] = min(commits.next[p], earlier.Commits[p.Index])
+			commits.next[p] = min(commits.next[p], earlier.Groups.Commits[p.Index])
 		}
 		saved.Commits[p.Index] = commits.next[p]
 	}
 	s.entry.Groups = saved
 	s.link.stopped.Store(&stoppedGroups{saved.positionSet(), commits})
 	return nil
+}
+
+func (g *savedGroups) add(topic, group string, positions ...savedPosition) {
+	if g.Positions[topic] == nil {
+		g.Positions[topic] = map[string][]savedPosition{}
+	}
+	g.Positions[topic][group] = append(g.Positions[topic][group], positions...)
 }
 
 func (g *savedGroups) positionSet() positionSet {
@@ -117,22 +134,47 @@ func (g *savedGroups) positionSet() positionSet {
 	return set
 }
 
-// planRepeated finds the topics whose latest switch was interrupted, and is undone only to be repeated.
-func (s *Switch) planRepeated(history *switchHistory) {
-	s.repeated = map[string]*savedGroups{}
+// planRepeated finds the topics whose latest switch has left groups unsettled. It adds a problem if
+// the target has deleted input that such a group has to repeat.
+func (s *Switch) planRepeated(ctx context.Context, history *switchHistory, v groupView) error {
+	s.repeated = map[string]*switchEntry{}
+	saved := map[*switchEntry]positionSet{}
 	for _, topic := range s.entry.Topics {
-		c, known := history.claims[topic.Name]
-		if !known || c.Source != topic.Source || c.owner.Groups == nil {
-			continue
-		}
-		if c.owner.Repeated || c.owner.Phase.undecided() || c.owner.Phase == aborted {
-			s.repeated[topic.Name] = c.owner.Groups
+		if c, known := history.claims[topic.Name]; known && c.Source == topic.Source && c.owner.hasUnsettled() {
+			if s.repeated[topic.Name] = c.owner; saved[c.owner] == nil {
+				saved[c.owner] = c.owner.Groups.positionSet()
+			}
 		}
 	}
-	if len(s.repeated) > 0 {
-		s.notef("groups get their offsets from before an interrupted switch stopped producers, and repeat what they have read since (%s)",
-			summarize(slices.Sorted(maps.Keys(s.repeated))))
+	var starts offsetSet
+	if s.link.sameOffsets && len(s.repeated) > 0 { // Other targets delete only when a switch tells them to.
+		mirrors, err := listTopics(ctx, s.link.targetClient, func(name string) bool { return s.repeated[name] != nil })
+		if err == nil {
+			starts, err = listOffsets(ctx, s.link.targetClient, mirrors, logStart)
+		}
+		if err != nil {
+			return fmt.Errorf("target: %w", err)
+		}
 	}
+	var repeating, skipping []string
+	for _, group := range slices.Sorted(maps.Keys(v.positions)) {
+		for _, p := range v.positions[group] {
+			e := s.repeated[p.Topic]
+			if before, known := saved[e][p.positionID]; e != nil && e.isUnsettled(group) && before.At < p.source {
+				if repeating = append(repeating, group); known && before.At < starts[p.Partition] {
+					skipping = append(skipping, group)
+				}
+			}
+		}
+	}
+	if len(skipping) > 0 {
+		s.problemf("the target has deleted input that groups have read while an earlier switch rejected their output (%s): to do without it, %s",
+			summarize(slices.Compact(skipping)), acceptAdvice)
+	} else if len(repeating) > 0 {
+		s.notef("groups get their offsets from before an earlier switch stopped producers, and repeat what they have read since (%s): "+
+			"for those that have lost no output, first %s", summarize(slices.Compact(repeating)), acceptAdvice)
+	}
+	return nil
 }
 
 // planRunningGroups notes the groups that would repeat records.

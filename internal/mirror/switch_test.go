@@ -103,7 +103,8 @@ func (m migration) wantSwitched(topics ...string) {
 }
 
 func (m migration) undo(execute bool) ([]string, error) {
-	return mirror.UndoSwitch(m.t.Context(), m.source.options(), selection(m.t, ".*"), time.Second, execute)
+	result, err := mirror.UndoSwitch(m.t.Context(), m.source.options(), mirror.UndoOptions{Selection: selection(m.t, ".*"), Wait: time.Second, Execute: execute})
+	return result.Topics, err
 }
 
 // wantWritable writes a record to partition 0 of a topic.

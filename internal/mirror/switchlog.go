@@ -62,8 +62,10 @@ type switchEntry struct {
 	Topics []movedTopic `json:"topics,omitempty"`
 	// Groups holds the positions from before the fence, unless that is manual.
 	Groups *savedGroups `json:"groups,omitempty"`
-	// Repeated is set if the switch is aborted by its own repetition, which then inherits Groups.
-	Repeated bool `json:"repeated,omitempty"`
+	// Unsettled lists the groups of an undone switch that must return to those positions. While
+	// Unchecked is set, any group may have to. A later undone record replaces both.
+	Unsettled []string `json:"unsettled,omitempty"`
+	Unchecked bool     `json:"unchecked,omitempty"`
 }
 
 // movedTopic holds what is needed to undo or finish the switch of a topic.
@@ -158,18 +160,19 @@ func (h *switchHistory) apply(value []byte) error {
 		if current != nil && current.Phase.undecided() {
 			current.Phase = next.Phase
 		}
-		if current != nil && current.Phase == aborted && next.Repeated {
-			current.Repeated = true
-		}
 	case committed:
 		if current != nil && current.Phase.undecided() && slices.Equal(current.names(), next.names()) {
 			current.Phase, current.Topics = committed, next.Topics
 			h.claim(current)
 			h.inheritFences(current)
 		}
-	case finished, undone:
-		if current != nil && (current.Phase == committed && next.Phase == finished || current.Phase == aborted && next.Phase == undone) {
-			current.Phase = next.Phase
+	case finished:
+		if current != nil && current.Phase == committed {
+			current.Phase = finished
+		}
+	case undone:
+		if current != nil && (current.Phase == aborted || current.Phase == undone) {
+			current.Phase, current.Unsettled, current.Unchecked = undone, next.Unsettled, next.Unchecked
 		}
 	case released:
 		for _, topic := range next.Topics {

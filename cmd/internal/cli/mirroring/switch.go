@@ -23,6 +23,7 @@ type switchOptions struct {
 	mirrorOptions
 	mirror.SwitchOptions
 	execute, undo, allowsEveryone bool
+	rewind, acceptSkipped         []string
 }
 
 func mirrorSwitchCommand() *cobra.Command {
@@ -32,7 +33,8 @@ func mirrorSwitchCommand() *cobra.Command {
 		Short: "Move producers and consumers to the target: stop, drain, check, promote",
 		Long: "Moves topics to the target without losing or duplicating a record: stops producers, copies what is left, verifies both clusters, and promotes the mirrors.\n" +
 			"Without --execute, it only shows the plan. If a step fails before the commit, producers can write to the source again.\n" +
-			"If the command was killed, repeat it to complete the switch, or add --undo to make the source writable again.",
+			"If the command was killed, repeat it to complete the switch, or add --undo to make the source writable again.\n" +
+			"An undo fails until the groups that may have read input while their output was rejected are rewound or accepted.",
 		Example: "  odradek mirror switch --from kafka-1:9092 --to localhost:9092\n  odradek mirror switch --from kafka-1:9092 --to localhost:9092 --execute\n" +
 			"  odradek mirror switch --from kafka-1:9092 --undo --execute",
 		Args: cmdutil.NoArgs,
@@ -45,6 +47,8 @@ func mirrorSwitchCommand() *cobra.Command {
 	flags.BoolVar(&o.AcceptFewerReplicas, "accept-fewer-replicas", false, "switch although topics have fewer replicas on the target than on the source")
 	flags.BoolVar(&o.AcceptWritableSource, "accept-writable-source", false, "switch although the source can't be made to reject all producers; stop them yourself first")
 	flags.BoolVar(&o.undo, "undo", false, "undo a switch that was killed before its commit; does not contact the target")
+	flags.StringArrayVar(&o.rewind, "rewind", nil, "with --undo, return these stopped groups to their offsets from before the switch, in the same form as --topics")
+	flags.StringArrayVar(&o.acceptSkipped, "accept-skipped-input", nil, "with --undo, let these groups keep their offsets although the switch may have rejected their output, in the same form")
 	flags.BoolVar(&o.allowsEveryone, allowsEveryoneFlag, false, "give the source's allow.everyone.if.no.acl.found, =true or =false, if the plan asks for it (default: detected)")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if !o.execute {
@@ -56,6 +60,9 @@ func mirrorSwitchCommand() *cobra.Command {
 		}
 		if o.undo {
 			return o.undoSwitch(command)
+		}
+		if len(o.rewind)+len(o.acceptSkipped) > 0 {
+			return errors.New("--rewind and --accept-skipped-input need --undo")
 		}
 		link, err := o.open(command, 0)
 		if err != nil {
@@ -161,13 +168,20 @@ func (o *switchOptions) undoSwitch(command *cobra.Command) error {
 		return err
 	}
 	out := command.OutOrStdout()
-	topics, err := mirror.UndoSwitch(command.Context(), source.Options(), selection, o.Wait, o.execute)
-	nothing := errors.Is(err, mirror.ErrNothingToUndo)
+	result, err := mirror.UndoSwitch(command.Context(), source.Options(), mirror.UndoOptions{
+		Selection: selection, Wait: o.Wait, Execute: o.execute, Rewind: strings.Join(o.rewind, ","), Accept: strings.Join(o.acceptSkipped, ","),
+	})
+	topics, nothing := result.Topics, errors.Is(err, mirror.ErrNothingToUndo)
+	if o.output != "json" {
+		printLabeled(out, "Rewound group", result.Rewound)
+		printLabeled(out, "Group to rewind or accept", result.Unsettled)
+	}
 	switch {
 	case err != nil && !nothing:
 		return err
 	case o.output == "json":
-		return json.NewEncoder(out).Encode(map[string]any{"topics": append([]string{}, topics...), "undone": o.execute && !nothing})
+		return json.NewEncoder(out).Encode(map[string]any{"topics": append([]string{}, topics...), "undone": o.execute && !nothing,
+			"rewound_groups": append([]string{}, result.Rewound...), "unsettled_groups": append([]string{}, result.Unsettled...)})
 	case nothing:
 		_, err = fmt.Fprintf(out, "Nothing was changed: %v.\n", err)
 	case o.execute:
