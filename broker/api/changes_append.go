@@ -49,7 +49,8 @@ func (h *Handler) describeDestination(c call, img *metadata.Image, target change
 		BeforeMs: s.TimestampBeforeMaxMs, AfterMs: s.TimestampAfterMaxMs, InSyncMin: int(s.MinInsyncReplicas),
 	}
 	for index := range t.Partitions() {
-		d.LastEpochs = append(d.LastEpochs, t.Partition(index).LeaderEpoch)
+		last := t.Partition(index)
+		d.LastEpochs, d.LastLeaders = append(d.LastEpochs, last.LeaderEpoch), append(d.LastLeaders, last.LastKnownLeader)
 	}
 	if h.FailedWrites != nil {
 		d.FailedWrites = h.FailedWrites(id)

@@ -12,7 +12,6 @@ import (
 	"odradek/broker/commitlog"
 	"odradek/broker/env"
 	"odradek/broker/metadata"
-	"odradek/broker/protocol/changes"
 	"odradek/broker/protocol/kept"
 )
 
@@ -41,8 +40,6 @@ type keptLogs struct {
 	// hosted holds the partitions of deleted topics for which this process has had a replica, a log,
 	// or the mark of an erased one.
 	hosted map[partitionKey]bool
-	// failedWrites holds the writes that deletions have failed, by topic; see kept_writes.go.
-	failedWrites map[metadata.UUID][]changes.FailedWrite
 	// atStart holds the number of partitions of each existing or kept topic in the first image. It does not change.
 	atStart map[metadata.UUID]int32
 }

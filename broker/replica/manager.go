@@ -176,6 +176,8 @@ type Manager struct {
 	outdated   []string
 	uncompared uncomparedLogs
 
+	failedWrites failedWrites
+
 	// ready is closed when the logs of all partitions in the first complete image (see
 	// ManagerConfig.Complete) are open.
 	ready chan struct{}
@@ -283,6 +285,7 @@ func NewManager(cfg ManagerConfig) (*Manager, error) {
 		m.dirs = append(m.dirs, d)
 	}
 	m.dropNonLogs()
+	m.failedWrites.load(m)
 	if err := errors.Join(m.findOutdated(), m.findCopies(), m.uncompared.load(m)); err != nil {
 		return nil, err
 	}
@@ -385,6 +388,7 @@ func (m *Manager) Close() error {
 		p.retire(lifecycle.Close)
 	}
 	m.background.Wait()
+	m.failedWrites.write()
 	var errs []error
 	for _, d := range m.dirs {
 		if err := d.cleanerCheckpoint.write(true); err != nil {

@@ -159,7 +159,7 @@ func (p *Partition) retire(event lifecycle.Event) {
 		if !p.life.Handle(event, nil) {
 			return
 		}
-		p.rememberFailedWrites()
+		p.manager.failedWrites.add(p)
 		p.stop(kerr.NotLeaderForPartition)
 		p.manager.cleaner.remove(&p.compactor)
 		p.syncer.stopFlush()

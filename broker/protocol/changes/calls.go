@@ -175,7 +175,9 @@ type Destination struct {
 	// LastEpochs holds each partition's leader epoch at the topic's last deletion or rename. Records
 	// with a higher one were written after the restore.
 	LastEpochs []int32
-	// FailedWrites holds those that the responding node remembers.
+	// LastLeaders holds each partition's leader at that time, or -1.
+	LastLeaders []int32 `json:",omitempty"`
+	// FailedWrites holds those that the responding node has stored.
 	FailedWrites []FailedWrite `json:",omitempty"`
 
 	Compacted, Mirror, LogAppendTime bool

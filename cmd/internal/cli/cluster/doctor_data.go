@@ -23,7 +23,7 @@ const (
 	quorumLog    = "__cluster_metadata"
 )
 
-var nodeFiles = []string{lockFile, identityFile, quorumLog, quorumLog + ".superseded", quorumLog + ".superseded.1", "replaced", "broker.state", "clean-stop", "closed-log-ends", "logs-created", "outdated-logs", "uncompared-logs", "replication-offset-checkpoint", "cleaner-offset-checkpoint", "scrub-checkpoint", "tier-damage-checkpoint", "reserve", "probe", "lost+found"}
+var nodeFiles = []string{lockFile, identityFile, quorumLog, quorumLog + ".superseded", quorumLog + ".superseded.1", "replaced", "broker.state", "clean-stop", "closed-log-ends", "logs-created", "outdated-logs", "uncompared-logs", "failed-writes", "replication-offset-checkpoint", "cleaner-offset-checkpoint", "scrub-checkpoint", "tier-damage-checkpoint", "reserve", "probe", "lost+found"}
 
 // snapshotDataDir inspects a data directory without modifying it.
 func snapshotDataDir(dir string) (*doctor.Data, error) {

@@ -73,11 +73,12 @@ func (u *undoer) planSources(ctx context.Context, selects func(*keptTopic) bool)
 	}
 	slices.SortStableFunc(topics, func(a, b *keptTopic) int { return cmp.Compare(a.displacedMs(), b.displacedMs()) })
 	laterKeys := map[string]keySet{}
-	for _, t := range topics {
+	for i, t := range topics {
 		switch {
 		case !selects(t):
 		case t.AwaitsAppend():
 			a := &appender{undoer: u, source: t, laterKeys: laterKeys[t.DisplacedFrom]}
+			a.older = slices.DeleteFunc(slices.Clone(topics[:i]), func(other *keptTopic) bool { return !other.precedes(t) })
 			if err := a.planOne(ctx, topics); err != nil {
 				return nil, fmt.Errorf("append %s to %s: %w", t.currentName(), t.DisplacedFrom, err)
 			}
@@ -85,12 +86,19 @@ func (u *undoer) planSources(ctx context.Context, selects func(*keptTopic) bool)
 		case t.LiveAs == "":
 		case t.Mirror:
 			return nil, errors.New(mirrorCopyAdvice(t))
-		case t.Appended:
+		case t.Appended && !slices.ContainsFunc(topics[i:], t.precedes):
 			addf(&u.Steps, "Delete topic %s, whose records have been appended to %s.", t.LiveAs, t.DisplacedFrom)
 			u.actions = append(u.actions, func(ctx context.Context) error { return u.retireDisplaced(ctx, t) })
 		}
 	}
 	return appenders, nil
+}
+
+// precedes reports whether a topic that was displaced earlier is part of the same undo as a source that
+// awaits its append. That source may then have retries of its records.
+func (t *keptTopic) precedes(source *keptTopic) bool {
+	current := t.AwaitsAppend() || t.Appended && (t.LiveAs != "" || t.DeletedMs > source.displacedMs())
+	return current && source.AwaitsAppend() && t.DisplacedFrom == source.DisplacedFrom
 }
 
 // currentName returns the name that a topic has, or had at its deletion.
@@ -102,6 +110,8 @@ func (t *keptTopic) displacedMs() int64 { return cmp.Or(t.DisplacedMs, t.Deleted
 type appender struct {
 	*undoer
 	source *keptTopic
+	// older holds the sources that precede this one, also if they have been appended.
+	older  []*keptTopic
 	target targetRules
 	// claim is the last one that the controller has accepted or, before that, where the append starts.
 	claim changes.Claim
@@ -228,7 +238,7 @@ func (a *appender) inspectSource(ctx context.Context, all []*keptTopic) error {
 	if err != nil {
 		return err
 	}
-	if a.retries, err = a.newRetryFilter(ctx, starts, ends); err != nil {
+	if a.retries, err = a.newRetryFilter(ctx); err != nil {
 		return err
 	}
 	c, whole := a.newCopier(starts, ends)
@@ -360,13 +370,20 @@ func isUnknownTopic(err error) bool {
 	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
 }
 
+func (u *undoer) markAppended(ctx context.Context, t *keptTopic) error {
+	_, err := changes.CallAny[any](ctx, u.client, changes.OpAppended, changes.Target{TopicID: t.ID})
+	if isUnknownTopic(err) {
+		return nil
+	}
+	return err
+}
+
 // retireDisplaced records that no record of a displaced topic awaits an append, and deletes the topic.
 func (u *undoer) retireDisplaced(ctx context.Context, t *keptTopic) error {
-	_, err := changes.CallAny[any](ctx, u.client, changes.OpAppended, changes.Target{TopicID: t.ID})
-	if err != nil && !isUnknownTopic(err) {
+	if err := u.markAppended(ctx, t); err != nil {
 		return err
 	}
-	_, err = kadm.NewClient(u.client).DeleteTopic(ctx, t.currentName())
+	_, err := kadm.NewClient(u.client).DeleteTopic(ctx, t.currentName())
 	if isUnknownTopic(err) {
 		return nil // a retry, or another tool has deleted it
 	}

@@ -135,15 +135,27 @@ func (h *heldAppend) exchangeAndAppend(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	// The sources are deleted last, because a repetition needs the older ones to recognize retries.
+	var appended []*keptTopic
 	for _, a := range appenders {
 		if err := a.copyAll(ctx); err != nil {
 			return err
 		}
-		if err := a.retrier.Do(ctx, a.client, nil, func() error { return a.retireDisplaced(ctx, a.source) }); err != nil {
+		if err := a.retrier.Do(ctx, a.client, nil, func() error { return a.markAppended(ctx, a.source) }); err != nil {
 			return err
 		}
 		if a.records > 0 {
 			addf(&h.Next, "Appended %s to %s.", english.Plural(int(a.records), "record", ""), h.name)
+		}
+		for _, t := range append(a.older, a.source) {
+			if (t == a.source || t.Appended && t.LiveAs != "") && !slices.Contains(appended, t) {
+				appended = append(appended, t)
+			}
+		}
+	}
+	for _, t := range appended {
+		if err := h.retrier.Do(ctx, part.client, nil, func() error { return part.retireDisplaced(ctx, t) }); err != nil {
+			return err
 		}
 	}
 	return nil

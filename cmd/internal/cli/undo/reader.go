@@ -23,13 +23,17 @@ type reader struct {
 	fetchBytes int32
 	// uncommitted includes the records of open and aborted transactions.
 	uncommitted bool
+	// producerTimestamps gives records the timestamps that they had before a leader set LogAppendTime.
+	producerTimestamps bool
 	// skips, unless it is nil, selects batches whose records are left out.
-	skips func(ctx context.Context, index int32, batch record.Batch) (bool, error)
+	skips batchFilter
 	// omitted holds further records that are left out.
 	omitted map[position]bool
 	// records holds those before next that the caller has not taken yet.
 	records []*kgo.Record
 }
+
+type batchFilter func(ctx context.Context, index int32, batch record.Batch) (bool, error)
 
 // position identifies a record of a topic.
 type position struct {
@@ -82,6 +86,9 @@ func (r *reader) read(ctx context.Context) (records []*kgo.Record, next int64, e
 		if err != nil {
 			return nil, 0, err
 		}
+		if r.producerTimestamps {
+			restoreTimestamps(batches.RecordBatches)
+		}
 		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Partition: r.index, Offset: r.next, IsolationLevel: isolation}, batches, kgo.DefaultDecompressor(), nil)
 		if fetched.Err == nil && r.skips != nil {
 			fetched.Records, fetched.Err = r.filter(ctx, batches.RecordBatches, fetched.Records)
@@ -89,6 +96,15 @@ func (r *reader) read(ctx context.Context) (records []*kgo.Record, next int64, e
 		return fetched.Records, next, fetched.Err
 	}
 	return nil, 0, kerr.LeaderNotAvailable
+}
+
+// restoreTimestamps undoes LogAppendTime, which changes only a batch's header.
+func restoreTimestamps(batches []byte) {
+	for batch, rest, err := record.Split(batches); err == nil; batch, rest, err = record.Split(rest) {
+		if batch.TimestampType() == record.LogAppendTime && batch.Verify() == nil {
+			batch.SetCreateTime()
+		}
+	}
 }
 
 // filter applies r.skips to the records of the batches, of which the last may be incomplete.

@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -12,17 +13,24 @@ import (
 // retrySearchOffsets is how far from the deletion a retry or its original is searched.
 const retrySearchOffsets = 100_000
 
-// retryFilter finds the records of a newer topic that the restored one has too. The deletion has cut off
+// retryFilter finds the records of a newer topic that an earlier one has too. The deletion has cut off
 // their acknowledgement, so their producer has sent them again. Sequence numbers identify such batches. For
 // producers that have none, or have restarted them, see findResent.
 type retryFilter struct {
 	*appender
-	// producers holds the target's producers, by partition and ID.
+	// earlier holds the target, and then the older sources.
+	earlier []earlierProducers
+	// resent holds the records of the source that repeat a failed write.
+	resent map[position]bool
+}
+
+// earlierProducers holds the idempotent producers of an earlier topic.
+type earlierProducers struct {
+	earlierTopic
+	// producers is keyed by partition and ID.
 	producers kadm.DescribedProducersPartitions
 	// originals holds the last batches before the deletion, for the partitions that have been searched.
 	originals map[int32]map[batchID]bool
-	// resent holds the records of the source that repeat a failed write.
-	resent map[position]bool
 }
 
 // batchID is what a batch shares with its retries. A producer may use a sequence number again in
@@ -37,45 +45,75 @@ func identify(b record.Batch) batchID {
 	return batchID{b.ProducerID(), b.BaseTimestamp(), b.ProducerEpoch(), b.BaseSequence(), b.LastSequence()}
 }
 
-func (a *appender) newRetryFilter(ctx context.Context, starts, ends map[int32]kadm.ListedOffset) (*retryFilter, error) {
-	name := a.source.DisplacedFrom
+func (a *appender) newRetryFilter(ctx context.Context) (*retryFilter, error) {
+	target, err := a.describeEarlier(ctx, a.claim.TargetID, a.source.DisplacedFrom)
+	if err != nil {
+		return nil, err
+	}
+	restored, err := a.endsBeforeSource(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	copy(target.ends, restored)
+	f := &retryFilter{appender: a, earlier: []earlierProducers{target}}
+	for _, t := range append(slices.Clone(a.older), a.source) {
+		described := earlierProducers{earlierTopic: earlierTopic{id: t.ID, name: t.currentName()}}
+		if t.LiveAs != "" {
+			if described, err = a.describeEarlier(ctx, t.ID, t.LiveAs); err != nil {
+				return nil, err
+			}
+		} else if !t.Appended {
+			continue // It is restored before anything is appended, and the plan is then made again.
+		}
+		if t == a.source {
+			f.resent, err = f.findResent(ctx, described.earlierTopic)
+		} else {
+			f.earlier = append(f.earlier, described)
+		}
+	}
+	return f, err
+}
+
+func (a *appender) describeEarlier(ctx context.Context, id, name string) (earlierProducers, error) {
+	t := earlierProducers{earlierTopic: earlierTopic{id: id, name: name}, originals: map[int32]map[batchID]bool{}}
+	starts, ends, err := a.bounds(ctx, name)
+	if err != nil {
+		return t, err
+	}
+	for index := range int32(len(ends)) {
+		t.starts, t.ends = append(t.starts, starts[index].Offset), append(t.ends, ends[index].Offset)
+	}
 	described, err := kadm.NewClient(a.client).DescribeProducers(ctx, kadm.TopicsSet{name: nil})
 	described.EachPartition(func(p kadm.DescribedProducersPartition) { err = cmp.Or(err, p.Err) })
-	if err != nil {
-		return nil, err
-	}
-	resent, err := a.findResent(ctx, starts, ends)
-	return &retryFilter{a, described[name].Partitions, map[int32]map[batchID]bool{}, resent}, err
+	t.producers = described[name].Partitions
+	return t, err
 }
 
-// isRetry reads the target only for a batch whose sequence number its producer had reached there. A
+// isRetry reads an earlier topic only for a batch whose sequence number its producer had reached there. A
 // transaction's batch is never a duplicate, because the original may have been aborted.
 func (f *retryFilter) isRetry(ctx context.Context, index int32, batch record.Batch) (bool, error) {
-	p, known := f.producers[index].ActiveProducers[batch.ProducerID()]
-	if !known || batch.IsTransactional() || batch.ProducerEpoch() != p.ProducerEpoch || batch.LastSequence() > p.LastSequence {
-		return false, nil
-	}
-	if f.originals[index] == nil {
-		found, err := f.readOriginals(ctx, index)
-		if err != nil {
-			return false, err
+	for _, t := range f.earlier {
+		p, known := t.producers[index].ActiveProducers[batch.ProducerID()]
+		if !known || batch.IsTransactional() || batch.ProducerEpoch() != p.ProducerEpoch || batch.LastSequence() > p.LastSequence {
+			continue
 		}
-		f.originals[index] = found
+		if t.originals[index] == nil {
+			found, err := f.readOriginals(ctx, t.earlierTopic, index)
+			if err != nil {
+				return false, err
+			}
+			t.originals[index] = found
+		}
+		if t.originals[index][identify(batch)] {
+			return true, nil
+		}
 	}
-	return f.originals[index][identify(batch)], nil
+	return false, nil
 }
 
-func (f *retryFilter) readOriginals(ctx context.Context, index int32) (map[batchID]bool, error) {
-	name, found := f.source.DisplacedFrom, map[batchID]bool{}
-	starts, _, err := f.bounds(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	ends, err := f.endsBeforeSource(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
-	r := reader{client: f.client, topic: name, index: index, next: max(starts[index].Offset, ends[index]-retrySearchOffsets), end: ends[index], fetchBytes: chunkBytes, uncommitted: true}
+func (f *retryFilter) readOriginals(ctx context.Context, t earlierTopic, index int32) (map[batchID]bool, error) {
+	found := map[batchID]bool{}
+	r := reader{client: f.client, topic: t.name, index: index, next: max(t.starts[index], t.ends[index]-retrySearchOffsets), end: t.ends[index], fetchBytes: chunkBytes, uncommitted: true}
 	r.skips = func(_ context.Context, _ int32, batch record.Batch) (bool, error) {
 		found[identify(batch)] = true
 		return true, nil

@@ -108,14 +108,16 @@ func (c *copier) readTail(ctx context.Context) (others keySet, err error) {
 }
 
 // fingerprint hashes what a record shares with its copy.
-func (t *targetRules) fingerprint(r *kgo.Record) uint64 {
+func (t *targetRules) fingerprint(r *kgo.Record) uint64 { return fingerprint(r, !t.LogAppendTime) }
+
+func fingerprint(r *kgo.Record, withTimestamp bool) uint64 {
 	var hash maphash.Hash
 	hash.SetSeed(hashSeed)
 	fmt.Fprintf(&hash, "%d %d %s%s", len(r.Key), len(r.Value), r.Key, r.Value)
 	for _, h := range r.Headers {
 		fmt.Fprintf(&hash, "%d %d %s%s", len(h.Key), len(h.Value), h.Key, h.Value)
 	}
-	if !t.LogAppendTime {
+	if withTimestamp {
 		fmt.Fprint(&hash, r.Timestamp.UnixMilli())
 	}
 	return hash.Sum64()
