@@ -38,6 +38,7 @@ const (
 	AwaitsOutsider     Excuse = "awaits-outsider"
 	NoQuorum           Excuse = "no-quorum"
 	NeverFormed        Excuse = "never-formed"
+	MayOvertake        Excuse = "may-overtake"
 	LeaderCrashed      Excuse = "leader-crashed"
 	LeaderDisk         Excuse = "leader-disk"
 	SessionExpired     Excuse = "session-expired"
@@ -79,6 +80,7 @@ func Excuses() map[Excuse]string {
 		AwaitsOutsider:     "The partition needs the log of one of its last in-sync replicas, whose node is outside the core.",
 		NoQuorum:           "The core lacks a majority of the voters. It then only has to accept writes with acks=1, on leaders that have kept running.",
 		NeverFormed:        "The cluster has never had a controller. Forming it needs all of its first voters, and one of them is outside the core.",
+		MayOvertake:        "The partition did not know the producer, and made it retry a batch that might have overtaken a rejected one.",
 		LeaderCrashed:      "The partition's leader crashed before its followers had copied a record with acks=1.",
 		LeaderDisk:         "The disk of the partition's leader had a fault before its followers had copied a record with acks=1.",
 		SessionExpired:     "The partition's leader was paused, or cut off from the controller, for so long that its session may have expired.",

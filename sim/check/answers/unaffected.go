@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"odradek/broker/commitlog"
 	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
@@ -29,7 +30,9 @@ func (a *Answers) checkUnaffected(e *requests.Exchange, resp *kmsg.ProduceRespon
 				continue
 			}
 			a.View.Ledger.Examined("unaffected-fails")
-			if slices.Contains(replicationErrors, part.ErrorCode) {
+			if part.ErrorMessage != nil && *part.ErrorMessage == commitlog.ErrOvertakes.Error() {
+				a.View.Ledger.Excuse("unaffected-fails", oracle.MayOvertake, p.String())
+			} else if slices.Contains(replicationErrors, part.ErrorCode) {
 				a.violate("unaffected-fails", e.Answered, "%s: %s failed a write with %s, although no fault affects the in-sync replicas or the controller",
 					p, e.Server.Host, kerr.TypedErrorForCode(part.ErrorCode).Message)
 			}
