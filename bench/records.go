@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -223,12 +224,11 @@ func (r *run) consumeRecords(ctx context.Context, start func() error, written <-
 		if r.Groups > 0 {
 			options = append(options, kgo.OnPartitionsAssigned(assigned.onAssigned))
 		}
-		client, err := r.client(options...)
+		client, err := r.pausedConsumer(options)
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		client.PauseFetchTopics(r.topics...)
 		clients = append(clients, client)
 	}
 	defer closing()
@@ -252,6 +252,21 @@ func (r *run) consumeRecords(ctx context.Context, start func() error, written <-
 		return nil
 	}
 	return err
+}
+
+// pausedConsumer returns a client that fetches nothing until its topics are resumed. A client starts to
+// fetch as soon as it exists, so it may not connect before they are paused.
+func (r *run) pausedConsumer(options []kgo.Opt) (*kgo.Client, error) {
+	paused := make(chan struct{})
+	defer close(paused)
+	client, err := r.client(append(options, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		<-paused
+		return r.wire.dial(ctx, network, address)
+	}))...)
+	if err == nil {
+		client.PauseFetchTopics(r.topics...)
+	}
+	return client, err
 }
 
 // errAllRead is the cause with which the consumers are cancelled on success.

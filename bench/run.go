@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -152,8 +153,8 @@ func (r *run) client(options ...kgo.Opt) (*kgo.Client, error) {
 	if r.Trouble != nil {
 		options = append(options, kgo.AlwaysRetryEOF())
 	}
-	options = append(options, r.ClientOptions...)
-	return kgo.NewClient(append(options, kgo.SeedBrokers(r.BootstrapServers...), kgo.ClientID("odradek-bench"), kgo.MetadataMinAge(metadataAgeMin), kgo.Dialer(r.wire.dial))...)
+	own := []kgo.Opt{kgo.SeedBrokers(r.BootstrapServers...), kgo.ClientID("odradek-bench"), kgo.MetadataMinAge(metadataAgeMin), kgo.Dialer(r.wire.dial)}
+	return kgo.NewClient(slices.Concat(r.ClientOptions, own, options)...)
 }
 
 func (r *run) createTopics(ctx context.Context, client *kgo.Client) error {
