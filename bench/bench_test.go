@@ -142,7 +142,7 @@ func TestInvalidWorkloadsAreRejected(t *testing.T) {
 
 // Values carry their intended send time, and any corruption is detected.
 func TestPayload(t *testing.T) {
-	for _, w := range []Workload{{RecordBytes: 100}, {RecordBytes: 5}, {RecordBytes: 0}, {RecordBytes: 50, RecordBytesMax: 500, Keys: 7, Compressible: 0.5}, {RecordSizes: []SizeShare{{20, 3}, {300, 1}}}} {
+	for _, w := range []Workload{{RecordBytes: 100}, {RecordBytes: 5}, {RecordBytes: 0}, {RecordBytes: 50, RecordBytesMax: 500, Keys: 7, Compressible: 0.5}, {RecordSizes: []SizeShare{{20, 3}, {300, 1}}}, {RecordBytes: 5, RecordBytesMax: 50}} {
 		p := newPayload(w)
 		for sequence := range uint64(1000) {
 			intended := p.began.Add(time.Duration(sequence) * time.Millisecond)
@@ -172,7 +172,7 @@ func TestSizeAndKeyDistributions(t *testing.T) {
 	sizes, keys := map[int]int{}, map[string]int{}
 	for sequence := range uint64(n) {
 		sizes[p.size(sequence)]++
-		keys[string(p.key(sequence))]++
+		keys[string(p.key(nil, sequence))]++
 	}
 	if p.sizeMin != 100 || p.sizeMax != 1000 || len(sizes) != 2 || sizes[1000] < n*9/100 || sizes[1000] > n*11/100 {
 		t.Errorf("got sizes %v in the range %d to %d, want 100 and 1000, with a tenth at 1000", sizes, p.sizeMin, p.sizeMax)

@@ -92,7 +92,7 @@ func (w Workload) LimitBatchBytes() (int, error) {
 	w = w.withDefaults()
 	switch {
 	case w.Rate > 0:
-		return w.meanBytes(), nil
+		return w.MeanBytes(), nil
 	case w.Client != clientBatches:
 		return int(w.BatchBytes), nil
 	}
@@ -100,8 +100,11 @@ func (w Workload) LimitBatchBytes() (int, error) {
 	return len(batch), err
 }
 
-// meanBytes returns the mean size of a value.
-func (w Workload) meanBytes() int {
+// MeanBytes returns the mean size of a value.
+func (w Workload) MeanBytes() int {
+	if w.Sample != nil {
+		return int(w.Sample.ValueBytes) / w.Sample.Records
+	}
 	if len(w.RecordSizes) == 0 {
 		return (w.RecordBytes + max(w.RecordBytes, w.RecordBytesMax)) / 2
 	}
@@ -116,11 +119,11 @@ func (w Workload) meanBytes() int {
 // of the same size, but to a sink process instead of a broker. command must start the sink (see
 // [ServeLimit]), which must print its address.
 func (w Workload) Limit(ctx context.Context, command *exec.Cmd) (*Result, error) {
-	w, err := w.checked()
+	w, err := w.Checked()
 	if err != nil {
 		return nil, err
 	}
-	if w.meanBytes() == 0 {
+	if w.MeanBytes() == 0 {
 		return nil, errors.New("the workload's values are empty, so there is nothing to measure")
 	}
 	out, err := command.StdoutPipe()
@@ -139,7 +142,7 @@ func (w Workload) Limit(ctx context.Context, command *exec.Cmd) (*Result, error)
 		return nil, fmt.Errorf("the sink process did not print its address: %w", err)
 	}
 	address = strings.TrimSpace(address)
-	result := &Result{Workload: w, Began: time.Now().UTC(), Machine: thisMachine()}
+	result := &Result{Workload: w, Began: time.Now().UTC(), Machine: ThisMachine()}
 	pids := []int{command.Process.Pid}
 	if w.Rate > 0 {
 		timed := newRecorder()
@@ -191,7 +194,7 @@ func (w Workload) limitPart(ctx context.Context, pids []int, address string, don
 
 // countBytes records in done that bytes were just transferred.
 func (w Workload) countBytes(done *recorder, bytes int64) {
-	done.add(bytes/int64(w.meanBytes()), bytes, time.Now())
+	done.add(bytes/int64(w.MeanBytes()), bytes, time.Now())
 }
 
 // fill sends batches to the sink until it has sent the total size of the workload's values, or the
@@ -199,7 +202,7 @@ func (w Workload) countBytes(done *recorder, bytes int64) {
 func (w Workload) fill(_ context.Context, conn *net.TCPConn, done *recorder) error {
 	total := int64(math.MaxInt64)
 	if w.Records > 0 {
-		total = w.Records * int64(w.meanBytes())
+		total = w.Records * int64(w.MeanBytes())
 	}
 	size, err := w.LimitBatchBytes()
 	if err != nil {

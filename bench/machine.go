@@ -16,7 +16,8 @@ type Machine struct {
 	Load        float64 `json:"load,omitempty"` // the one-minute load average at the start of the run
 }
 
-func thisMachine() Machine {
+// ThisMachine describes the machine on which it is called.
+func ThisMachine() Machine {
 	m := Machine{Cores: runtime.NumCPU(), System: runtime.GOOS + "/" + runtime.GOARCH}
 	read := func(name string) []byte {
 		text, _ := os.ReadFile(name) // a missing file leaves the field empty

@@ -54,6 +54,9 @@ func (p *Part) bound(rate int) string {
 	}
 }
 
+// Bottleneck is like Bound, but also names what was saturated if a rate was kept.
+func (p *Part) Bottleneck() string { return p.bound(0) }
+
 // MiBPerSecond returns the throughput in MiB of values per second.
 func (p *Part) MiBPerSecond() float64 { return ratio(float64(p.Bytes)/mib, p.Seconds) }
 

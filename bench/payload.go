@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// stampBytes is the size of the stamp at the start of each record value that is large enough for
+// stampBytes is the size of the stamp at the start of each value, if all values are large enough for
 // one. The stamp holds the first two fields below. The rest of the value is a slice of
 // payload.block, selected by the sequence number:
 //
@@ -29,8 +31,10 @@ type payload struct {
 	sizes            []SizeShare
 	sizeCDF          []float64 // the cumulative distribution of sizes
 	began            time.Time
-	keys             [][]byte
+	keys             int
 	keyCDF           []float64 // the cumulative distribution of keys; nil if uniform
+	ring             [][]byte  // prepared values that are sent in turn, or nil
+	sample           *Sample   // replaces all of the above, unless it is nil
 }
 
 // blockBytes is the number of positions in payload.block at which a value's slice can start. The
@@ -42,7 +46,10 @@ const blockBytes = 64 << 10
 const compressGrain = 64
 
 func newPayload(w Workload) *payload {
-	p := &payload{sizeMin: w.RecordBytes, sizeMax: max(w.RecordBytes, w.RecordBytesMax), sizes: w.RecordSizes, began: time.Now()}
+	if w.Sample != nil {
+		return &payload{sample: w.Sample}
+	}
+	p := &payload{sizeMin: w.RecordBytes, sizeMax: max(w.RecordBytes, w.RecordBytesMax), sizes: w.RecordSizes, keys: w.Keys, began: time.Now()}
 	if len(p.sizes) > 0 {
 		bySize := func(a, b SizeShare) int { return a.Bytes - b.Bytes }
 		p.sizeMin, p.sizeMax = slices.MinFunc(p.sizes, bySize).Bytes, slices.MaxFunc(p.sizes, bySize).Bytes
@@ -57,13 +64,28 @@ func newPayload(w Workload) *payload {
 	if w.Text {
 		p.block = jsonText(textBlockBytes + p.sizeMax)
 	}
-	for i := range w.Keys {
-		p.keys = append(p.keys, strconv.AppendInt([]byte("key-"), int64(i), 10))
-	}
 	if w.KeySkew > 0 {
 		p.keyCDF = cumulative(w.Keys, func(i int) float64 { return math.Pow(float64(i+1), -w.KeySkew) })
 	}
 	return p
+}
+
+// A ring has about ringBytes, which is much more than a batch. With fewer than ringValuesMin values, it
+// would distort the distribution of their sizes.
+const ringBytes, ringValuesMin = 4 << 20, 1000
+
+// prepareRing makes producers send prepared values without copying them. That is for producers without a
+// rate, whose buffers are always full: a copy for each record would exceed the CPU's caches. Their stamps
+// then identify a value, but not its record or its time.
+func (p *payload) prepareRing() {
+	if !p.stamped() || p.sizeMax > ringBytes/ringValuesMin {
+		return
+	}
+	for all := make([]byte, 0, ringBytes+p.sizeMax); len(all) < ringBytes; {
+		start := len(all)
+		all = p.value(all, uint64(len(p.ring)), p.began)
+		p.ring = append(p.ring, all[start:])
+	}
 }
 
 // textBlockBytes replaces blockBytes for text. It is much larger than a batch, so that a codec
@@ -109,15 +131,46 @@ func (p *payload) size(sequence uint64) int {
 	return p.sizeMin + int(mix(sequence)%uint64(p.sizeMax-p.sizeMin+1))
 }
 
-// key returns the key for a sequence number, or nil if the workload has no keys.
-func (p *payload) key(sequence uint64) []byte {
-	if len(p.keys) == 0 {
-		return nil
+// key appends the key for a sequence number, if the workload has keys. Formatting it is cheaper than
+// a lookup in a large table, which misses the CPU's caches.
+func (p *payload) key(to []byte, sequence uint64) []byte {
+	if p.keys == 0 {
+		return to
 	}
+	number := mix(sequence) % uint64(p.keys)
 	if p.keyCDF != nil {
-		return p.keys[pick(p.keyCDF, mix(^sequence))]
+		number = uint64(pick(p.keyCDF, mix(^sequence)))
 	}
-	return p.keys[mix(sequence)%uint64(len(p.keys))]
+	return strconv.AppendUint(append(to, "key-"...), number, 10)
+}
+
+// stamped reports whether the values have stamps.
+func (p *payload) stamped() bool { return p.sizeMin >= stampBytes }
+
+// timed reports whether the stamps have the intended send time. Otherwise, consumers learn it from the
+// record's timestamp, to the nearest millisecond.
+func (p *payload) timed() bool { return p.stamped() && p.ring == nil }
+
+// fill sets the contents of the record with a sequence number. It appends what it generates to buffer,
+// which it returns for reuse.
+func (p *payload) fill(record *kgo.Record, buffer []byte, sequence uint64, intended time.Time) []byte {
+	record.Timestamp = intended.Round(time.Millisecond)
+	if p.sample != nil {
+		original := p.sample.records[sequence%uint64(len(p.sample.records))]
+		record.Key, record.Value, record.Headers = original.Key, original.Value, original.Headers
+		return buffer
+	}
+	buffer = p.key(buffer, sequence)
+	if p.keys > 0 {
+		record.Key = buffer
+	}
+	if p.ring != nil {
+		record.Value = p.ring[sequence%uint64(len(p.ring))]
+		return buffer
+	}
+	buffer = p.value(buffer, sequence, intended)
+	record.Value = buffer[len(record.Key):]
+	return buffer
 }
 
 // mix hashes x with the splitmix64 finaliser.
@@ -135,19 +188,26 @@ func (p *payload) piece(sequence uint64, n int) []byte {
 // value appends the value for a sequence number and an intended send time.
 func (p *payload) value(to []byte, sequence uint64, intended time.Time) []byte {
 	n := p.size(sequence)
-	if n < stampBytes {
+	if !p.stamped() {
 		return append(to, p.piece(0, n)...)
 	}
+	to = slices.Grow(to, n)
 	to = binary.BigEndian.AppendUint64(to, uint64(intended.Sub(p.began)))
 	to = binary.BigEndian.AppendUint64(to, sequence)
 	return append(to, p.piece(sequence, n-stampBytes)...)
 }
 
 // stamp verifies a value that was read, and returns the sequence number and intended send time from
-// its stamp. ok is false if the value has no stamp. It returns an error if the value differs from
+// its stamp. ok is false unless the payload is timed. It returns an error if the value differs from
 // what was written. It compares all bytes if full is set, and otherwise only the size.
 func (p *payload) stamp(value []byte, full bool) (sequence uint64, intended time.Time, ok bool, err error) {
-	if len(value) < stampBytes || p.sizeMin < stampBytes {
+	if p.sample != nil {
+		if full && !p.sample.hasValue(value) {
+			err = fmt.Errorf("a value of %d bytes differs from what was written", len(value))
+		}
+		return 0, intended, false, err
+	}
+	if len(value) < stampBytes || !p.stamped() {
 		if len(value) < p.sizeMin || len(value) > p.sizeMax || full && !bytes.Equal(value, p.piece(0, len(value))) {
 			return 0, intended, false, fmt.Errorf("a value of %d bytes differs from what was written", len(value))
 		}
@@ -157,5 +217,5 @@ func (p *payload) stamp(value []byte, full bool) (sequence uint64, intended time
 	if len(value) != p.size(sequence) || full && !bytes.Equal(value[stampBytes:], p.piece(sequence, len(value)-stampBytes)) {
 		return sequence, intended, false, fmt.Errorf("the value of record %d differs from what was written", sequence)
 	}
-	return sequence, p.began.Add(time.Duration(binary.BigEndian.Uint64(value))), true, nil
+	return sequence, p.began.Add(time.Duration(binary.BigEndian.Uint64(value))), p.timed(), nil
 }

@@ -87,6 +87,15 @@ func (r *run) producerOptions(number int) []kgo.Opt {
 	return options
 }
 
+// outgoing is a record that awaits its acknowledgement. It is then reused, so that producing allocates
+// nothing per record.
+type outgoing struct {
+	record   kgo.Record
+	buffer   []byte // holds the key and the value
+	intended time.Time
+	done     func(*kgo.Record, error)
+}
+
 // produceOne runs one producer until all producers together have written the workload's records, or
 // its duration has passed.
 //
@@ -98,7 +107,21 @@ func (r *run) producerOptions(number int) []kgo.Opt {
 func (r *run) produceOne(ctx context.Context, client *kgo.Client, number int, sets [][]string, began time.Time, sequence *atomic.Int64) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	values := sync.Pool{New: func() any { return new([]byte) }}
+	var idle sync.Pool
+	idle.New = func() any {
+		out := new(outgoing)
+		out.done = func(record *kgo.Record, err error) {
+			if err != nil {
+				cancel(err)
+				return
+			}
+			now := time.Now()
+			r.produced.timed(int64(len(record.Value)), now.Sub(out.intended), now)
+			r.phases.written(record.Partition, out.intended, now)
+			idle.Put(out)
+		}
+		return out
+	}
 	topics, producers, burst := sets[number%len(sets)], int64(r.Producers*len(sets)), int64(max(r.BurstRecords, 1))
 	// Precise waits block a thread each, and would take CPU time from brokers on the same machine.
 	coarse := producers > preciseProducersMax || r.LingerMs > 1
@@ -121,19 +144,10 @@ func (r *run) produceOne(ctx context.Context, client *kgo.Client, number int, se
 		if !sleepUntil(ctx, intended) {
 			break
 		}
-		value := values.Get().(*[]byte)
-		*value = r.payload.value((*value)[:0], uint64(next), intended)
-		record := &kgo.Record{Topic: topics[int(next)%len(topics)], Key: r.payload.key(uint64(next)), Value: *value}
-		client.Produce(ctx, record, func(record *kgo.Record, err error) {
-			if err != nil {
-				cancel(err)
-				return
-			}
-			now := time.Now()
-			r.produced.timed(int64(len(record.Value)), now.Sub(intended), now)
-			r.phases.written(record.Partition, intended, now)
-			values.Put(value)
-		})
+		out := idle.Get().(*outgoing)
+		out.intended, out.record = intended, kgo.Record{Topic: topics[int(next)%len(topics)]}
+		out.buffer = r.payload.fill(&out.record, out.buffer[:0], uint64(next), intended)
+		client.Produce(ctx, &out.record, out.done)
 	}
 	err := client.Flush(ctx)
 	if cause := context.Cause(ctx); cause != nil {
@@ -309,6 +323,9 @@ func (r *run) consumeOne(ctx context.Context, client *kgo.Client, polled chan<- 
 		pollCtx, cancel := context.WithTimeout(ctx, watchInterval)
 		fetches := client.PollFetches(pollCtx)
 		cancel()
+		if ctx.Err() != nil { // Its deadline would look like that of the poll.
+			return context.Cause(ctx)
+		}
 		if err := fetches.Err0(); err != nil && !errors.Is(err, context.DeadlineExceeded) && !r.fromFault(err) {
 			return errors.Join(context.Cause(ctx), err)
 		}
@@ -368,6 +385,8 @@ func (r *run) countFetches(fetches kgo.Fetches, number *int64) error {
 		}
 		if stamped {
 			r.consumed.observed(now.Sub(intended))
+		} else if record.Attrs.TimestampType() == 0 { // CreateTime
+			r.consumed.observed(now.Sub(record.Timestamp))
 		}
 		records++
 		size += int64(len(record.Value))

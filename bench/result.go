@@ -41,6 +41,10 @@ type Result struct {
 	// excluded from all other figures.
 	Repeated int64   `json:"repeated,omitempty"`
 	Machine  Machine `json:"machine"`
+	// Replicas is the number of replicas that each partition had.
+	Replicas int `json:"replicas,omitempty"`
+	// Leftover is why the run's topics or groups could not be erased, if they could not.
+	Leftover string `json:"leftover,omitempty"`
 	// Command reproduces the result. The caller of Run sets it.
 	Command string `json:"command,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"time"
@@ -28,6 +29,8 @@ type Options struct {
 	Control Control
 	// Progress, if not nil, is called periodically from a single goroutine.
 	Progress func(Progress)
+	// Prefix starts the names of the run's topics, groups and transactional IDs. It defaults to "bench-".
+	Prefix string
 	// ClientOptions are applied to every client, for example for authentication.
 	ClientOptions []kgo.Opt
 	// Dial opens the clients' connections. If it is nil, they use the system's network.
@@ -58,6 +61,7 @@ type run struct {
 	Options
 	payload   *payload
 	topics    []string
+	replicas  int // of each partition
 	wire      *wire
 	produced  *recorder // acknowledged
 	consumed  *recorder // latencies are from the intended send time to delivery
@@ -71,10 +75,10 @@ type run struct {
 	brokers   int           // the number of leaders that the "batches" client found
 }
 
-// Run creates the workload's topics, produces and consumes as it specifies, and deletes its topics
+// Run creates the workload's topics, produces and consumes as it specifies, and erases its topics
 // and groups.
-func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
-	w, err := w.checked()
+func (w Workload) Run(ctx context.Context, o Options) (result *Result, err error) {
+	w, err = w.Checked()
 	if err != nil {
 		return nil, err
 	}
@@ -109,6 +113,9 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 		}
 	}
 	r := &run{Workload: w, Options: o, producing: make(chan struct{}), evicted: make(chan struct{}), payload: newPayload(w), wire: &wire{via: o.Dial, viaAuthenticated: o.DialAuthenticated}, produced: newRecorder(), consumed: newRecorder(), commits: newRecorder()}
+	if w.Rate == 0 && w.Client == clientRecords {
+		r.payload.prepareRing()
+	}
 	contextOption, closing := lifetime(ctx)
 	admin, err := r.client(contextOption)
 	if err != nil {
@@ -122,17 +129,19 @@ func (w Workload) Run(ctx context.Context, o Options) (*Result, error) {
 		closing()
 		// Delete the topics even if creating them failed, because only the response may have been
 		// lost.
-		_, _ = kadm.NewClient(admin).DeleteTopics(context.WithoutCancel(ctx), r.topics...)
 		var groups []string
 		for i := range r.Groups * len(r.topicSets()) {
 			groups = append(groups, r.groupName(i))
 		}
-		_, _ = kadm.NewClient(admin).DeleteGroups(context.WithoutCancel(ctx), groups...)
+		owned := func(topic string) bool { return slices.Contains(r.topics, topic) }
+		if err := erase(context.WithoutCancel(ctx), admin, r.topics, groups, owned); err != nil && result != nil {
+			result.Leftover = err.Error()
+		}
 	}()
 	if err := r.createTopics(ctx, admin); err != nil {
 		return nil, err
 	}
-	result, err := r.measure(ctx)
+	result, err = r.measure(ctx)
 	if err == nil && r.TopicConfigs["retention.bytes"]+r.TopicConfigs["retention.ms"] != "" {
 		result.Expired, err = r.expiredRecords(ctx, admin)
 	}
@@ -162,8 +171,12 @@ func (r *run) createTopics(ctx context.Context, client *kgo.Client) error {
 	for key, value := range r.TopicConfigs {
 		configs[key] = &value
 	}
+	if key := "message.timestamp.type"; !r.payload.timed() && configs[key] == nil {
+		configs[key] = new("CreateTime")
+	}
+	id := rand.Uint64()
 	for i := range r.Topics {
-		r.topics = append(r.topics, fmt.Sprintf("bench-%d-%d", time.Now().UnixNano(), i))
+		r.topics = append(r.topics, fmt.Sprintf("%s%016x-%d", cmp.Or(r.Prefix, "bench-"), id, i))
 	}
 	createCtx, cancel := context.WithTimeoutCause(ctx, setUpMax, fmt.Errorf("the cluster did not create them within %v", setUpMax))
 	defer cancel()
@@ -191,6 +204,7 @@ func (r *run) awaitLeaders(ctx context.Context, client *kgo.Client) error {
 			// Also query the leaders themselves, because they may receive the metadata later than
 			// other brokers.
 			if ends, err := kadm.NewClient(client).ListEndOffsets(ctx, r.topics...); err == nil && ends.Error() == nil {
+				r.replicas = metadata.Topics[r.topics[0]].Partitions.NumReplicas()
 				return nil
 			}
 		}
@@ -216,7 +230,7 @@ func ready(details kadm.TopicDetails, topics []string, partitions int) bool {
 
 // measure runs the produce and consume stages, and collects the result.
 func (r *run) measure(ctx context.Context) (*Result, error) {
-	result := &Result{Workload: r.Workload, Began: time.Now().UTC(), Machine: thisMachine()}
+	result := &Result{Workload: r.Workload, Began: time.Now().UTC(), Machine: ThisMachine(), Replicas: r.replicas}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	parts, ctx := errgroup.WithContext(ctx)

@@ -32,6 +32,8 @@ type Workload struct {
 	RecordSizes    []SizeShare `json:"record_sizes,omitempty"`
 	// Text fills values with JSON text instead of random bytes, which gives codecs realistic work.
 	Text bool `json:"text,omitempty"`
+	// Sample, if not nil, replaces the generated keys and values. It is never serialized.
+	Sample *Sample `json:"-"`
 
 	Keys int `json:"keys,omitempty"` // the number of distinct keys; 0 for no keys
 	// KeySkew is the Zipf exponent: key n has a weight of n^-KeySkew. 0 is uniform.
@@ -105,14 +107,17 @@ func (w Workload) Scaled(factor float64) Workload {
 	return w
 }
 
+// ReadsConcurrently reports whether the consumers run while the producers write.
+func (w Workload) ReadsConcurrently() bool { return w.Read == readConcurrently }
+
 // SizeShare is a value size and its weight. Shares are relative to their sum.
 type SizeShare struct {
 	Bytes int     `json:"bytes"`
 	Share float64 `json:"share"`
 }
 
-// checked returns the workload with defaults applied, or an error if it is invalid.
-func (w Workload) checked() (Workload, error) {
+// Checked returns the workload with defaults applied, or an error if it is invalid.
+func (w Workload) Checked() (Workload, error) {
 	for _, each := range []struct {
 		field string
 		value float64
@@ -234,7 +239,7 @@ func ParseWorkload(text []byte) (Workload, error) {
 	var w Workload
 	document, err := textfile.ParseJSON(text, &w, textfile.KnownFields)
 	if err == nil {
-		_, err = w.checked()
+		_, err = w.Checked()
 		err = document.Locate(err)
 	}
 	if err != nil {

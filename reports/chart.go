@@ -14,6 +14,7 @@ type Chart struct {
 	X, Y   Axis
 	Curves []Curve
 	Bands  []Band
+	Limit  Tick // a horizontal line, unless it has no words
 }
 
 // A Curve is a series of points, ordered by X and joined by lines. A point whose Y is NaN is a gap.
@@ -22,6 +23,7 @@ type Curve struct {
 	Side   int    // selects the colour
 	Dashed bool
 	Thin   bool // one of several similar curves, such as a single round
+	Dots   bool // marks each point
 	Points [][2]float64
 	Tips   []string // an optional tooltip for each point
 }
@@ -78,6 +80,10 @@ func (c Chart) svg() string {
 	for _, band := range c.Bands {
 		band.draw(&d, x)
 	}
+	if c.Limit.Words != "" {
+		d.line(chartLeft, y.at(c.Limit.At), chartWidth-chartRight, y.at(c.Limit.At), "limit")
+		d.text(chartLeft+4, y.at(c.Limit.At)-4, "small", "start", c.Limit.Words)
+	}
 	for _, thin := range []bool{true, false} { // thin curves go underneath the summary curves
 		for _, curve := range c.Curves {
 			if curve.Thin == thin {
@@ -102,6 +108,9 @@ func (c Chart) xs() (all []float64) {
 }
 
 func (c Chart) ys() (all []float64) {
+	if c.Limit.Words != "" {
+		all = append(all, c.Limit.At)
+	}
 	for _, curve := range c.Curves {
 		for _, p := range curve.Points {
 			if !math.IsNaN(p[1]) {
@@ -148,14 +157,14 @@ func (c Curve) draw(d *drawing, x, y scale) {
 		class += " thin"
 	}
 	var path strings.Builder
-	var alone [][2]float64 // points between gaps, which no line would show
+	var alone [][2]float64 // all dots, or else the points between gaps, which no line would show
 	open := false
 	for i, p := range c.Points {
 		if math.IsNaN(p[1]) {
 			open = false
 			continue
 		}
-		if !open && (i+1 == len(c.Points) || math.IsNaN(c.Points[i+1][1])) {
+		if c.Dots || !open && (i+1 == len(c.Points) || math.IsNaN(c.Points[i+1][1])) {
 			alone = append(alone, p)
 		}
 		fmt.Fprintf(&path, "%s%.1f %.1f", map[bool]string{true: "L", false: "M"}[open], x.at(p[0]), y.at(p[1]))
@@ -163,7 +172,7 @@ func (c Curve) draw(d *drawing, x, y scale) {
 	}
 	d.add(`<path d="%s" class="%s"/>`, path.String(), class)
 	for _, p := range alone {
-		d.add(`<circle cx="%.1f" cy="%.1f" r="2" class="dot s%d"/>`, x.at(p[0]), y.at(p[1]), c.Side)
+		d.add(`<circle cx="%.1f" cy="%.1f" r="%d" class="dot s%d"/>`, x.at(p[0]), y.at(p[1]), map[bool]int{false: 2, true: 3}[c.Dots], c.Side)
 	}
 	for i, words := range c.Tips {
 		if p := c.Points[i]; words != "" && !math.IsNaN(p[1]) {

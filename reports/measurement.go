@@ -9,6 +9,7 @@ import (
 // called sides. Charts are rendered when the page is written, so that it needs no scripts.
 type Measurement struct {
 	Title    string
+	Answer   string   // the result in one sentence, with which the page opens
 	Sides    []string // the compared systems, in colour order; empty for a single run
 	Figures  []Figure // the headline numbers
 	Commands []string // reproduce the measurement
@@ -22,6 +23,7 @@ type Measurement struct {
 type Section struct {
 	Name   string
 	Words  []string
+	Code   string // lines to copy, such as a configuration
 	Ratios []Ratio
 	Charts []Chart
 	Tables []Table

@@ -11,13 +11,18 @@ import (
 	"odradek/bench"
 )
 
-// Differences names what makes the group's runs incomparable: each field of the workload, or of the
-// client's machine, in which a run differs from the first. The bare process has its own workload.
+// Differences names what makes the group's runs incomparable. The bare process has its own workload.
 func (g Group) Differences() []string {
 	runs := slices.Concat(g.Results[0], g.Results[1])
 	if len(runs) == 0 || g.Sides[1] == limitSide {
 		return nil
 	}
+	return Differences(runs...)
+}
+
+// Differences names each field of the workload, or of the client's machine, in which a run differs from the
+// first.
+func Differences(runs ...*bench.Result) []string {
 	first, found := conditions(runs[0]), map[string]string{}
 	for _, run := range runs[1:] {
 		other := conditions(run)

@@ -73,6 +73,10 @@ func describeWorkload(w bench.Workload) []string {
 	if w.Text {
 		content = "JSON text"
 	}
+	keys := describeKeys(w)
+	if w.Sample != nil {
+		size, content, keys = formatBytes(int64(w.MeanBytes()))+" on average", "from the sample", "the sample's keys"
+	}
 	if w.BurstRecords > 1 {
 		pace += fmt.Sprintf(" in bursts of %d", w.BurstRecords)
 	}
@@ -81,7 +85,7 @@ func describeWorkload(w bench.Workload) []string {
 	}
 	lines := []string{
 		fmt.Sprintf("%s of %s, %s each", english.Plural(w.Topics, "topic", ""), english.Plural(int(w.Partitions), "partition", ""), replicas),
-		fmt.Sprintf("values of %s, %s, compression %s, acks %s, %s", strings.TrimSpace(size), content, w.Compression, w.Acks, keys(w)),
+		fmt.Sprintf("values of %s, %s, compression %s, acks %s, %s", strings.TrimSpace(size), content, w.Compression, w.Acks, keys),
 		fmt.Sprintf("%s, %s: %s, in batches of at most %s, linger %d ms", english.Plural(w.Producers, "producer", ""), pace, length, formatBytes(int64(w.BatchBytes)), w.LingerMs),
 	}
 	if w.Client == "batches" {
@@ -109,7 +113,7 @@ func describeWorkload(w bench.Workload) []string {
 	return lines
 }
 
-func keys(w bench.Workload) string {
+func describeKeys(w bench.Workload) string {
 	switch {
 	case w.Keys == 0:
 		return "no keys"

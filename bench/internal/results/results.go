@@ -1,6 +1,5 @@
-// Package results holds what the benchmark runner has measured, and makes the decisions of its
-// method: which rounds are left, when a warm-up has settled, and which rows may have a ratio. It also
-// generates the reports, the chart and the README's table. Only files.go does I/O.
+// Package results holds what the benchmark runner has measured, and applies the method of package capacity
+// to it. It also generates the reports, the chart and the README's table. Only files.go does I/O.
 //
 // A row is one experiment, and a side is one of the programs that it compares.
 package results
@@ -8,6 +7,8 @@ package results
 import (
 	"maps"
 	"slices"
+
+	"odradek/bench/capacity"
 )
 
 // The usual sides. Baseline is another build of odradek, and Bare is a minimal program that does
@@ -48,10 +49,10 @@ type Result struct {
 	Run   string `json:"run"`   // a key of Report.Runs
 	Round int    `json:"round"` // from 1
 	// Cold is set if a warm-up would defeat the measurement, as for the time that a start takes.
-	Cold    bool     `json:"cold,omitempty"`
-	Warmup  *Warmup  `json:"warmup,omitempty"`
-	Figures []Figure `json:"figures,omitempty"`
-	Notes   []string `json:"notes,omitempty"`
+	Cold    bool             `json:"cold,omitempty"`
+	Warmup  *capacity.Warmup `json:"warmup,omitempty"`
+	Figures []Figure         `json:"figures,omitempty"`
+	Notes   []string         `json:"notes,omitempty"`
 	// Disturbed is what disturbed the last try of the round.
 	Disturbed string `json:"disturbed,omitempty"`
 	// Error is why the round failed. The figures until then are valid.

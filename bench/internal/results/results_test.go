@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"odradek/bench/capacity"
 	"odradek/broker/base/testutil"
 )
 
@@ -57,7 +58,7 @@ func sampleReport() *Report {
 	r := &Report{Runs: map[string]Run{"a": sampleRun(), "b": sampleRun()}}
 	for round := 1; round <= 2; round++ {
 		for i, side := range bothSides {
-			r.Add("r", "", Result{Side: side, Run: "a", Round: round, Warmup: &Warmup{30, true}, Figures: []Figure{{Name: "p99", Unit: "ms", Value: float64((i + 1) * round)}}})
+			r.Add("r", "", Result{Side: side, Run: "a", Round: round, Warmup: &capacity.Warmup{Seconds: 30, Settled: true}, Figures: []Figure{{Name: "p99", Unit: "ms", Value: float64((i + 1) * round)}}})
 		}
 	}
 	return r
@@ -89,34 +90,6 @@ func TestPlanAlternatesAndResumes(t *testing.T) {
 		}
 		if strings.Join(got, " ") != test.want || len(got)+len(r.Row("r").Results) != 4 {
 			t.Errorf("%s: got the turns %q and %d kept results, want %q and 4 in all", name, got, len(r.Row("r").Results), test.want)
-		}
-	}
-}
-
-func TestWarmupSettlesWhenCostIsLevelAndCompilerIdle(t *testing.T) {
-	costing := func(change func(*Window), costs ...float64) (windows []Window) {
-		for i, cost := range costs {
-			work := float64(100 * (i + 1))
-			windows = append(windows, Window{Seconds: 2, Work: work, CPU: cost * work})
-			change(&windows[i])
-		}
-		return windows
-	}
-	same := func(*Window) {}
-	for name, test := range map[string]struct {
-		windows []Window
-		want    bool
-	}{
-		"level at last":    {costing(same, 9, 3, 1.05, 1, 0.98, 1), true},
-		"too short":        {costing(same, 1, 1, 1), false},
-		"falling":          {costing(same, 1.3, 1.2, 1.1, 1), false},
-		"rising":           {costing(same, 1, 1.1, 1.2, 1.3), false},
-		"unknown CPU time": {costing(same, 0, 0, 0, 0), false},
-		"busy compiler":    {costing(func(w *Window) { w.Compiler = w.CPU / 10 }, 1, 1, 1, 1), false},
-		"starved compiler": {costing(func(w *Window) { w.CompilerWait = 1 }, 1, 1, 1, 1), false},
-	} {
-		if got, want := Judge(test.windows), (Warmup{float64(2 * len(test.windows)), test.want}); got != want {
-			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
 }

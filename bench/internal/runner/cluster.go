@@ -16,8 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/bench/capacity"
 	"odradek/bench/internal/jit"
-	"odradek/bench/internal/results"
 )
 
 // A spec describes the cluster that a row needs.
@@ -50,7 +50,7 @@ type cluster struct {
 	pids      map[int]int // of the nodes that should be running
 	client    *kgo.Client
 	compilers jit.Compilers
-	warmups   map[string][]results.Window // by row, call and processes
+	warmups   map[string][]capacity.Window // by row, call and processes
 	roots     *x509.CertPool
 	cleanups  []func()
 }

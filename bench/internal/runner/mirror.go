@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"odradek/bench/capacity"
 	"odradek/bench/internal/jit"
-	"odradek/bench/internal/results"
 )
 
 var mirrorSuite = suite{
@@ -80,11 +80,11 @@ func (r *run) measureMirror(recordBytes, records int) {
 			r.failf("the copy stalled after %d of %d records", end, records)
 		}
 	}
-	var windows []results.Window
+	var windows []capacity.Window
 	for i := range 5 {
 		windows = append(windows, tenths[i+1].since(tenths[i], 1))
 	}
-	r.addWarmup(results.Judge(windows))
+	r.addWarmup(capacity.Judge(windows))
 	measured := tenths[9].since(tenths[5], 0.4*float64(records*recordBytes))
 	r.report("copy", "MiB/s", measured.Work/mib/measured.Seconds)
 	r.report("CPU of the copier", "s/GiB", measured.CPU/(measured.Work/gib))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"odradek/bench"
+	"odradek/bench/capacity"
 	"odradek/bench/compare"
 	"odradek/bench/coordinators"
 	"odradek/bench/internal/results"
@@ -144,7 +145,7 @@ func javaRow(name string, nodes, recordBytes, records int) row {
 
 // kafkaClients writes and reads a new topic. It returns the bytes, the brokers' CPU time, and the
 // time without the start of the JVM, for each of the two stages.
-func (r *run) kafkaClients(recordBytes, records int) [2]results.Window {
+func (r *run) kafkaClients(recordBytes, records int) [2]capacity.Window {
 	topic, bytes := fmt.Sprint("perf-", time.Now().UnixNano()), float64(recordBytes*records)
 	r.createTopics([]string{topic}, 3)
 	before := r.usage()
@@ -154,7 +155,7 @@ func (r *run) kafkaClients(recordBytes, records int) [2]results.Window {
 	produce, consume := between.since(before, bytes), r.usage().since(between, bytes)
 	produce.Seconds, consume.Seconds = float64(records)/rate, fetchMs/1000
 	r.deleteTopic(topic)
-	return [2]results.Window{produce, consume}
+	return [2]capacity.Window{produce, consume}
 }
 
 // toolFigure runs one of Kafka's performance tools, and returns a number from its last line.

@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"odradek/bench/capacity"
 	"odradek/bench/compare"
 	"odradek/bench/internal/results"
 	"odradek/broker/base/testutil"
@@ -223,7 +224,7 @@ func TestLinesForScriptsHaveOnlyAllowedRatios(t *testing.T) {
 	report := &results.Report{}
 	for i, r := range o.rows {
 		for side, rate := range map[string]float64{odradek: 200, kafka: 100} {
-			report.Add(r.name, "", results.Result{Side: side, Round: 1, Warmup: &results.Warmup{Settled: i == 0},
+			report.Add(r.name, "", results.Result{Side: side, Round: 1, Warmup: &capacity.Warmup{Settled: i == 0},
 				Figures: []results.Figure{{Name: "produce", Unit: "MiB/s", Value: rate, Limit: "broker"}, {Name: "produce_cpu", Value: 400 / rate}}})
 		}
 	}
@@ -231,19 +232,6 @@ func TestLinesForScriptsHaveOnlyAllowedRatios(t *testing.T) {
 	want := "row=produce_1KB_rf1 ours=200 peer=100 ratio=2.000 cpu_ratio=0.500" + rest + "row=produce_tls_1KB_rf1 ours=200 peer=100 ratio=- cpu_ratio=-" + rest
 	if got := comparisonLines(o, report); got != want {
 		t.Errorf("got:\n%swant:\n%s", got, want)
-	}
-}
-
-func TestSearchApproachesTheLimit(t *testing.T) {
-	for _, limit := range []int{0, 120, 400, 1199, 15_000} {
-		tries := 0
-		best := searchRates(400, func(rate int) bool {
-			tries++
-			return rate <= limit
-		})
-		if best > limit || float64(best)*searchPrecision < float64(limit) || tries > 11 {
-			t.Errorf("limit %d: found %d in %d tries, want a close rate in at most 11", limit, best, tries)
-		}
 	}
 }
 

@@ -4,10 +4,11 @@ package main
 
 import (
 	"fmt"
-	"math"
+	"slices"
 	"time"
 
 	"odradek/bench"
+	"odradek/bench/capacity"
 	"odradek/bench/internal/results"
 	"odradek/chaos"
 )
@@ -40,8 +41,6 @@ const (
 	steadyLeadInSeconds = 200
 	// faultMargin is how long the producer runs before and after a fault.
 	faultMargin = chaos.Duration(4 * time.Second)
-	// searchPrecision is the ratio of a failed to a sustained rate at which a search stops.
-	searchPrecision = 1.1
 )
 
 func trafficRows(*options) []row {
@@ -66,7 +65,7 @@ func trafficRows(*options) []row {
 		method: fmt.Sprintf("The load of keyed-throughput at %s records/s, after it has run on the same topic for %d seconds.", results.Number(curveFirstRate), steadyLeadInSeconds),
 	}, {
 		name: "highest-rate", cluster: saturated, portable: true, oneTry: true, measure: measureHighestRate,
-		method: "The highest rate of the workload traffic-keyed that is sustained with a p99 under 100 ms.",
+		method: "The highest rate of the workload traffic-keyed that is sustained with a p99 of at most 100 ms, as `odradek bench capacity` searches and confirms it.",
 	}}
 	for _, name := range []string{"bursts", "4-producers", "50-producers", "fan-out", "transactions", "zstd", "lz4", "retention", "keyed"} {
 		rows = append(rows, fixed(name, name, ""))
@@ -120,7 +119,7 @@ func measureLatencyByRate(r *run) {
 	l := keyedLoad
 	l.LeadInSeconds = curveLeadInSeconds
 	r.warmUpWith(l)
-	r.sweep(l, curveFirstRate, math.Inf(1))
+	r.search(l, curveFirstRate, capacity.Search{})
 }
 
 func measureSteadyLatency(r *run) {
@@ -133,42 +132,26 @@ func measureHighestRate(r *run) {
 	l := preset("traffic-keyed")
 	l.Seconds = roundSeconds
 	r.warmUpWith(l)
-	r.report("highest sustained rate", "records/s", float64(r.sweep(l, l.Rate, 100)))
+	r.report("highest sustained rate", "records/s", float64(r.search(l, l.Rate, capacity.Search{P99Ms: 100, Confirm: true}).Rate))
 }
 
-// sweep reports the latency at several rates, and returns the highest one that was sustained with a
-// p99 under a limit.
-func (r *run) sweep(l load, firstRate int, p99MsMax float64) int {
-	l.Workload = l.Scaled(r.scale)
-	return searchRates(r.scaled(firstRate), func(rate int) bool {
-		l.Rate = rate
-		result := r.applyUndisturbed(l)
-		r.reportAt(results.P50, "ms", rate, result.EndToEndMs.P50)
-		r.reportAt(results.P99, "ms", rate, result.EndToEndMs.P99)
-		r.reportAt(results.Achieved, "records/s", rate, result.Produce.PerSecond())
-		return !result.RateMissed && result.EndToEndMs.P99 < p99MsMax
-	})
-}
-
-// searchRates doubles the rate until it is not sustained, and then bisects. If the first rate fails,
-// it tries down to a quarter of it. It returns the highest sustained rate, or 0.
-func searchRates(first int, sustains func(rate int) bool) (low int) {
-	for rate, high := first, 0; rate > low && rate >= first/4; {
-		if sustains(rate) {
-			low = rate
-		} else {
-			high = rate
-		}
-		switch {
-		case high == 0:
-			rate *= 2
-		case float64(high) <= searchPrecision*float64(low):
-			return low
-		default:
-			rate = (low + high) / 2
-		}
+// search runs a search down to a quarter of its first rate, and returns its best step. It reports the last step
+// at each rate.
+func (r *run) search(l load, firstRate int, search capacity.Search) capacity.Step {
+	w := l.Scaled(r.scale)
+	search.First = r.scaled(firstRate)
+	search.Min = search.First / 4
+	var steps []capacity.Step
+	for probe, more := search.Next(steps); more; probe, more = search.Next(steps) {
+		l.Workload = probe.Apply(w)
+		step := probe.Step(r.applyUndisturbed(l))
+		steps = append(steps, step)
+		r.result.Figures = slices.DeleteFunc(r.result.Figures, func(f results.Figure) bool { return f.Size == float64(step.Rate) })
+		r.reportAt(results.P50, "ms", step.Rate, step.Latency.P50)
+		r.reportAt(results.P99, "ms", step.Rate, step.Latency.P99)
+		r.reportAt(results.Achieved, "records/s", step.Rate, step.Achieved)
 	}
-	return low
+	return search.Best(steps)
 }
 
 func measureFailover(r *run) {

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"odradek/bench/capacity"
 	"odradek/bench/internal/jit"
 	"odradek/bench/internal/pagecache"
 	"odradek/bench/internal/results"
@@ -33,8 +34,8 @@ type usage struct {
 	cpu, compiler, compilerWait float64
 }
 
-func (u usage) since(before usage, work float64) results.Window {
-	return results.Window{
+func (u usage) since(before usage, work float64) capacity.Window {
+	return capacity.Window{
 		Seconds: u.at.Sub(before.at).Seconds(), Work: work,
 		CPU: u.cpu - before.cpu, Compiler: u.compiler - before.compiler, CompilerWait: u.compilerWait - before.compilerWait,
 	}

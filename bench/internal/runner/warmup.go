@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"odradek/bench/capacity"
 	"odradek/bench/internal/results"
 )
 
@@ -29,18 +30,18 @@ func (r *run) warmUp(step func() (work float64)) {
 		most = least
 	}
 	if r.warmups == nil {
-		r.warmups = map[string][]results.Window{}
+		r.warmups = map[string][]capacity.Window{}
 	}
 	r.warmUps++
 	key := fmt.Sprint(r.row.name, r.warmUps, r.pids)
-	w := results.Judge(r.warmups[key])
-	for w.Seconds == 0 || w.Seconds < least || !w.Settled && w.Seconds < most {
+	w := capacity.Judge(r.warmups[key])
+	for w.Continues(least, most) {
 		var work float64
 		before := r.usage()
 		r.repeat(windowMin, func() { work += step() })
 		window := r.usage().since(before, work)
 		r.warmups[key] = append(r.warmups[key], window)
-		w = results.Judge(r.warmups[key])
+		w = capacity.Judge(r.warmups[key])
 		if r.knowsCPU() {
 			fmt.Printf("  warm-up, %.0f s: %s µs of CPU per unit, %.0f %% of it for the JIT compiler\n",
 				w.Seconds, results.Number(1e6*window.CPU/work), 100*window.Compiler/cmp.Or(window.CPU, 1))
@@ -61,9 +62,9 @@ func (r *run) warmUpCalls(operation func()) {
 }
 
 // addWarmup records a warm-up. A round with several counts as settled if all are.
-func (r *run) addWarmup(w results.Warmup) {
+func (r *run) addWarmup(w capacity.Warmup) {
 	if earlier := r.result.Warmup; earlier != nil {
-		w = results.Warmup{Seconds: earlier.Seconds + w.Seconds, Settled: earlier.Settled && w.Settled}
+		w = capacity.Warmup{Seconds: earlier.Seconds + w.Seconds, Settled: earlier.Settled && w.Settled}
 	}
 	r.result.Warmup = &w
 }

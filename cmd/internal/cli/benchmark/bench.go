@@ -50,7 +50,8 @@ func Command() *cobra.Command {
 		Args: cobra.NoArgs,
 	}
 	o.bootstrapAddrs = remote.BootstrapFlags(command)
-	o.workloadFlags(command)
+	o.workloadFlags(command, "default")
+	o.lengthFlags(command)
 	flags := command.Flags()
 	flags.IntSliceVar(&o.pids, "pid", nil, "process IDs of brokers on this machine, to measure their CPU, memory and I/O")
 	flags.StringSliceVar(&o.dataDirs, "data-dir", nil, "data directories of brokers on this machine, to evict a workload's cold backlog from the page cache")
@@ -84,10 +85,9 @@ func Command() *cobra.Command {
 		}
 		client.Close()
 		progress := newBenchProgress(command.ErrOrStderr())
-		result, err := w.Run(command.Context(), bench.Options{
-			BootstrapServers: cluster.Servers, ClientOptions: cluster.Options(), Dial: cluster.Dial, DialAuthenticated: cluster.DialAuthenticated,
-			PIDs: o.pids, DataDirs: o.dataDirs, Progress: progress.update, Trouble: faults, Control: bench.Control(o.control),
-		})
+		options := clientOptions(cluster)
+		options.PIDs, options.DataDirs, options.Progress, options.Trouble, options.Control = o.pids, o.dataDirs, progress.update, faults, bench.Control(o.control)
+		result, err := w.Run(command.Context(), options)
 		progress.clear()
 		if err != nil {
 			return err
@@ -95,21 +95,32 @@ func Command() *cobra.Command {
 		result.Command = commandLine(os.Args)
 		return o.writeResult(command.OutOrStdout(), result)
 	}
-	command.AddCommand(benchLimitCommand(), benchSinkCommand(), benchAwaitCommand(), benchRowsCommand(), benchDiffCommand(), benchPageCommand(), benchCoordinatorsCommand())
+	command.AddCommand(benchCapacityCommand(), benchLimitCommand(), benchSinkCommand(), benchAwaitCommand(), benchRowsCommand(), benchDiffCommand(), benchPageCommand(), benchCoordinatorsCommand())
 	return command
 }
 
-func (o *benchOptions) workloadFlags(command *cobra.Command) {
+// clientOptions returns the options with which a workload reaches a cluster.
+func clientOptions(c *remote.Cluster) bench.Options {
+	return bench.Options{BootstrapServers: c.Servers, ClientOptions: c.Options(), Dial: c.Dial, DialAuthenticated: c.DialAuthenticated}
+}
+
+// workloadFlags adds the flags that select a workload, whose default is a preset, and override its shape.
+func (o *benchOptions) workloadFlags(command *cobra.Command, preset string) {
 	flags := command.Flags()
-	flags.StringVar(&o.workload, "workload", "default", "workload: a JSON file, a .yaml file of the OpenMessaging Benchmark, or one of "+strings.Join(bench.Presets(), ", "))
-	flags.Float64Var(&o.scale, "scale", 1, "multiply the workload's rate, durations and number of records by this factor, before other flags override them")
-	flags.Int64Var(&o.records, "records", 0, "number of records to write; overrides the workload's records or seconds")
+	flags.StringVar(&o.workload, "workload", preset, "workload: a JSON file, a .yaml file of the OpenMessaging Benchmark, or one of "+strings.Join(bench.Presets(), ", "))
 	flags.IntVar(&o.recordBytes, "record-size", 0, "size of each record's value in bytes; overrides the workload")
 	flags.Int32Var(&o.partitions, "partitions", 0, "partitions per topic; overrides the workload")
 	flags.Int16Var(&o.replicas, "replication-factor", 0, "replicas per partition; overrides the workload; -1: the cluster's default")
+	flags.StringVar(&o.json, "json", "", "write the full result as JSON to this file")
+}
+
+// lengthFlags adds the flags that override a workload's rate and length.
+func (o *benchOptions) lengthFlags(command *cobra.Command) {
+	flags := command.Flags()
+	flags.Float64Var(&o.scale, "scale", 1, "multiply the workload's rate, durations and number of records by this factor, before other flags override them")
+	flags.Int64Var(&o.records, "records", 0, "number of records to write; overrides the workload's records or seconds")
 	flags.IntVar(&o.rate, "rate", 0, "records per second; overrides the workload; 0: no limit")
 	flags.Float64Var(&o.seconds, "seconds", 0, "how long to write, in seconds; overrides the workload's records or seconds")
-	flags.StringVar(&o.json, "json", "", "write the full result as JSON to this file")
 }
 
 // faultSchedule returns the fault schedule that --faults selects, or nil if the flag is not set. If
@@ -154,15 +165,12 @@ func tooShort(w bench.Workload) bool {
 
 // effectiveWorkload returns the workload with the flags' overrides applied.
 func (o *benchOptions) effectiveWorkload(command *cobra.Command) (bench.Workload, error) {
-	w, err := o.loadWorkload()
+	w, err := o.loadWorkload(command.ErrOrStderr())
 	if err != nil {
 		return w, err
 	}
 	if !(o.scale > 0 && o.scale <= scaleMax) {
 		return w, fmt.Errorf("--scale must be above 0 and at most %d, got %v", scaleMax, o.scale)
-	}
-	for _, note := range w.Notes {
-		fmt.Fprintln(command.ErrOrStderr(), "warning:", note)
 	}
 	w = w.Scaled(o.scale)
 	changed := command.Flags().Changed
@@ -172,15 +180,7 @@ func (o *benchOptions) effectiveWorkload(command *cobra.Command) (bench.Workload
 	if changed("seconds") {
 		w.Records, w.Seconds = 0, o.seconds
 	}
-	if changed("record-size") {
-		w.RecordBytes, w.RecordBytesMax, w.RecordSizes = o.recordBytes, 0, nil
-	}
-	if changed("partitions") {
-		w.Partitions = o.partitions
-	}
-	if changed("replication-factor") {
-		w.ReplicationFactor = o.replicas
-	}
+	o.overrideShape(command, &w)
 	if changed("rate") {
 		w.Rate = o.rate
 	}
@@ -190,7 +190,29 @@ func (o *benchOptions) effectiveWorkload(command *cobra.Command) (bench.Workload
 	return w, nil
 }
 
-func (o *benchOptions) loadWorkload() (bench.Workload, error) {
+func (o *benchOptions) overrideShape(command *cobra.Command, w *bench.Workload) {
+	changed := command.Flags().Changed
+	if changed("record-size") {
+		w.RecordBytes, w.RecordBytesMax, w.RecordSizes = o.recordBytes, 0, nil
+	}
+	if changed("partitions") {
+		w.Partitions = o.partitions
+	}
+	if changed("replication-factor") {
+		w.ReplicationFactor = o.replicas
+	}
+}
+
+// loadWorkload returns the workload that --workload selects, and writes its notes to warnings.
+func (o *benchOptions) loadWorkload(warnings io.Writer) (bench.Workload, error) {
+	w, err := o.readWorkload()
+	for _, note := range w.Notes {
+		fmt.Fprintln(warnings, "warning:", note)
+	}
+	return w, err
+}
+
+func (o *benchOptions) readWorkload() (bench.Workload, error) {
 	text, err := os.ReadFile(o.workload)
 	if errors.Is(err, os.ErrNotExist) && !strings.ContainsAny(o.workload, "./") {
 		return bench.Preset(o.workload)
@@ -241,14 +263,8 @@ func (o *benchOptions) hgrmFile(name string) string { return o.hgrm + "-" + name
 // writeResult writes the result to the requested files. It then prints a summary to out, followed
 // by the one-line form of the result.
 func (o *benchOptions) writeResult(out io.Writer, result *bench.Result) error {
-	if o.json != "" {
-		text, err := json.MarshalIndent(result, "", "  ")
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(o.json, append(text, '\n'), 0o644); err != nil {
-			return err
-		}
+	if err := writeJSON(o.json, result); err != nil {
+		return err
 	}
 	if o.hgrm != "" {
 		create := func(name string) (io.WriteCloser, error) { return os.Create(o.hgrmFile(name)) }
@@ -263,5 +279,8 @@ func (o *benchOptions) writeResult(out io.Writer, result *bench.Result) error {
 	}
 	fmt.Fprint(out, result.Text())
 	fmt.Fprintln(out, result.Line())
+	if result.Leftover != "" {
+		return fmt.Errorf("the run's topics or groups remain: %s", result.Leftover)
+	}
 	return nil
 }

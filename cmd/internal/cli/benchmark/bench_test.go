@@ -9,7 +9,7 @@ import (
 
 func TestInputFilesInAnyEncoding(t *testing.T) {
 	clitest.CheckEncodings(t, "{\"name\": \"ä\",\n\"records\": 5}\n", func(name string) (any, error) {
-		return (&benchOptions{workload: name}).loadWorkload()
+		return (&benchOptions{workload: name}).readWorkload()
 	})
 	clitest.CheckEncodings(t, "{\"moves\": [{\"at\": \"1s\"}],\n\"after\": \"1s\"}\n", func(name string) (any, error) {
 		return (&benchOptions{faults: name}).loadFaults()

@@ -21,7 +21,8 @@ func benchLimitCommand() *cobra.Command {
 		Example: "  odradek bench limit --workload produce-1KB --dir /var/tmp",
 		Args:    cobra.NoArgs,
 	}
-	o.workloadFlags(command)
+	o.workloadFlags(command, "default")
+	o.lengthFlags(command)
 	command.Flags().StringVar(&dir, "dir", os.TempDir(), "directory for the file; use the disk that a broker would use")
 	command.Flags().Lookup("dir").DefValue = "temporary directory"
 	command.RunE = func(command *cobra.Command, _ []string) error {

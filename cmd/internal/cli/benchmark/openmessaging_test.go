@@ -69,7 +69,8 @@ func TestScaleThatLeavesAShortRunWarns(t *testing.T) {
 		var o benchOptions
 		var command cobra.Command
 		var out strings.Builder
-		o.workloadFlags(&command)
+		o.workloadFlags(&command, "default")
+		o.lengthFlags(&command)
 		command.SetErr(&out)
 		if err := command.ParseFlags(strings.Fields("--workload traffic-zstd " + flags)); err != nil {
 			t.Fatal(err)

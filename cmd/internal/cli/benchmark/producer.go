@@ -3,15 +3,10 @@ package benchmark
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"odradek/bench"
 )
-
-// batchOverhead exceeds the bytes of a batch with one record, apart from its value. It is also the client's
-// smallest limit for a batch.
-const batchOverhead = 512
 
 // unsupportedProducerKeys affect a producer's performance, and have no equivalent in a workload.
 var unsupportedProducerKeys = []string{
@@ -23,29 +18,17 @@ var unsupportedProducerKeys = []string{
 // each to out.
 func applyProducerSettings(w *bench.Workload, settings map[string]string, out io.Writer) error {
 	var used []string
-	for _, key := range []string{"acks", "batch.size", "compression.type", "linger.ms"} {
+	for _, key := range bench.ProducerKeys {
 		text, set := settings[key]
 		if !set {
 			continue
 		}
-		value := strings.ToLower(strings.TrimSpace(text))
-		n, err := strconv.ParseUint(value, 10, 31)
-		switch {
-		case key == "acks" && value == "-1":
-			w.Acks = "all"
-		case key == "acks":
-			w.Acks = value
-		case key == "compression.type":
-			w.Compression = value
-		case err != nil:
-			return fmt.Errorf("client configuration: %s must be a non-negative number, got %q", key, text)
-		case key == "linger.ms":
-			w.LingerMs = int(n)
-		default:
-			// Kafka's producer sends a larger record in a batch of its own, whereas franz-go would reject it.
-			if w.BatchBytes = max(int32(n), int32(largestRecord(w)+batchOverhead)); w.BatchBytes > int32(n) {
-				value = fmt.Sprintf("%d (raised for the largest record)", w.BatchBytes)
-			}
+		if err := w.Set(key, text); err != nil {
+			return fmt.Errorf("client configuration: %w", err)
+		}
+		value := w.Setting(key)
+		if key == "batch.size" && w.FitBatch() {
+			value = w.Setting(key) + " (raised for the largest record)"
 		}
 		used = append(used, key+"="+value)
 	}
@@ -60,12 +43,4 @@ func applyProducerSettings(w *bench.Workload, settings map[string]string, out io
 		}
 	}
 	return nil
-}
-
-func largestRecord(w *bench.Workload) int {
-	largest := max(w.RecordBytes, w.RecordBytesMax)
-	for _, size := range w.RecordSizes {
-		largest = max(largest, size.Bytes)
-	}
-	return largest
 }

@@ -2,6 +2,7 @@ package benchmark
 
 import (
 	"bufio"
+	"encoding/json"
 	"errors"
 	"os"
 	"regexp"
@@ -22,6 +23,18 @@ func writeMeasurement(name string, m reports.Measurement) (err error) {
 		return err
 	}
 	return out.Flush()
+}
+
+// writeJSON writes a value to a file, unless its name is empty.
+func writeJSON(name string, value any) error {
+	if name == "" {
+		return nil
+	}
+	text, err := json.MarshalIndent(value, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(name, append(text, '\n'), 0o644)
 }
 
 // shellSafe matches words that need no quoting in a shell.
