@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/commitlog"
 	"odradek/chaos/oracle"
 	"odradek/linearizability/history"
 	"odradek/sim/clock"
@@ -15,6 +14,9 @@ import (
 
 // replicationErrors are the codes with which a leader reports that it cannot store or replicate a write.
 var replicationErrors = []int16{kerr.RequestTimedOut.Code, kerr.NotEnoughReplicas.Code, kerr.NotEnoughReplicasAfterAppend.Code, kerr.KafkaStorageError.Code}
+
+// overtakesMessage accompanies NOT_ENOUGH_REPLICAS if the leader only wants the producer to retry.
+const overtakesMessage = "the producer's previous batch may have failed, so it must retry in order"
 
 // checkUnaffected checks service while faults last: a partition must accept writes if no fault affects its
 // in-sync replicas or the controller. Transactional writes also depend on a coordinator, and are left out.
@@ -30,7 +32,7 @@ func (a *Answers) checkUnaffected(e *requests.Exchange, resp *kmsg.ProduceRespon
 				continue
 			}
 			a.View.Ledger.Examined("unaffected-fails")
-			if part.ErrorMessage != nil && *part.ErrorMessage == commitlog.ErrOvertakes.Error() {
+			if part.ErrorMessage != nil && *part.ErrorMessage == overtakesMessage {
 				a.View.Ledger.Excuse("unaffected-fails", oracle.MayOvertake, p.String())
 			} else if slices.Contains(replicationErrors, part.ErrorCode) {
 				a.violate("unaffected-fails", e.Answered, "%s: %s failed a write with %s, although no fault affects the in-sync replicas or the controller",

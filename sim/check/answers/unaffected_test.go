@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"odradek/broker/commitlog"
 	"odradek/chaos"
 	"odradek/sim/clock"
 )
@@ -17,7 +16,7 @@ func TestPartitionWithoutFaultsMustAcceptWrites(t *testing.T) {
 		paused  int
 		message *string
 		want    []string
-	}{{2, nil, nil}, {3, nil, []string{"unaffected-fails"}}, {3, new(commitlog.ErrOvertakes.Error()), nil}} {
+	}{{2, nil, nil}, {3, nil, []string{"unaffected-fails"}}, {3, new(overtakesMessage), nil}} {
 		c := newCluster(t, func(p *chaos.Plan) { p.Cluster.Nodes = 3 })
 		c.View.Take("node-1", 0, []byte(`{"event":"controller","leader":1}`))
 		c.metadata(1, 1, 0)
