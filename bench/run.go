@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -54,6 +55,11 @@ type Progress struct {
 // metadataAgeMin lets a client refresh its metadata quickly. franz-go's default of five seconds
 // would delay every retry after stale metadata.
 const metadataAgeMin = 100 * time.Millisecond
+
+// ballast counts as live heap, but is never touched and so takes no memory. It makes garbage collections
+// rarer, each of which visits all buffered records. Unlike a higher GOGC, it allows only a fixed amount of
+// additional garbage.
+var ballast = sync.OnceValue(func() []byte { return make([]byte, 256*mib) })
 
 // run is the state of a running workload.
 type run struct {
@@ -112,6 +118,7 @@ func (w Workload) Run(ctx context.Context, o Options) (result *Result, err error
 			return nil, fmt.Errorf("warm-up: %w", err)
 		}
 	}
+	ballast()
 	r := &run{Workload: w, Options: o, producing: make(chan struct{}), evicted: make(chan struct{}), payload: newPayload(w), wire: &wire{via: o.Dial, viaAuthenticated: o.DialAuthenticated}, produced: newRecorder(), consumed: newRecorder(), commits: newRecorder()}
 	if w.Rate == 0 && w.Client == clientRecords {
 		r.payload.prepareRing()

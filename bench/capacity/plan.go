@@ -157,6 +157,9 @@ func (p Plan) search(w bench.Workload) Search {
 	return s
 }
 
+// Sustains reports whether a step has kept its rate and the limit of latency.
+func (p Plan) Sustains(step Step) bool { return Search{P99Ms: p.P99Ms}.Sustains(step) }
+
 // Settings returns the number of settings that are tried on each cluster.
 func (p Plan) Settings() int {
 	n := 1

@@ -46,7 +46,7 @@ type Study struct {
 	// Measure runs a workload on a cluster.
 	Measure func(Cluster, bench.Workload) (*bench.Result, error)
 	// Stepped is called after each step, when the report should be saved. doing names the step's purpose.
-	Stepped func(doing string, step Step, sustained bool) error
+	Stepped func(doing string, step Step) error
 
 	warmups map[string]*Warmup // of this invocation, by cluster
 }
@@ -178,7 +178,7 @@ func (s *Study) search(wanted Trial, earlier *Trial) (*Trial, error) {
 			t.Finished, t.Best = true, search.Best(t.Steps)
 			_, t.Failed = search.Bracket(t.Steps)
 		}
-		if err := s.Stepped(c.Name+", "+s.Purpose(t), step, search.Sustains(step)); err != nil {
+		if err := s.Stepped(c.Name+", "+s.Purpose(t), step); err != nil {
 			return nil, err
 		}
 	}
@@ -208,7 +208,7 @@ func (s *Study) warmUp(c Cluster, earlier *Trial) error {
 			return err
 		}
 		windows = append(windows, Window{Seconds: seconds, Latency: step.Latency.P50 / 1000})
-		if err := s.Stepped(c.Name+", warm-up", step, s.Plan.search(w).Sustains(step)); err != nil {
+		if err := s.Stepped(c.Name+", warm-up", step); err != nil {
 			return err
 		}
 	}

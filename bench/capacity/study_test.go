@@ -50,7 +50,7 @@ func model(change func(cluster string, r *bench.Result)) func(capacity.Cluster, 
 func complete(t *testing.T, s *capacity.Study) *capacity.Report {
 	t.Helper()
 	testutil.Must(t, s.Plan.Check())
-	s.Stepped = func(string, capacity.Step, bool) error { return nil }
+	s.Stepped = func(string, capacity.Step) error { return nil }
 	testutil.Must(t, s.Complete())
 	return s.Report
 }
@@ -114,7 +114,7 @@ func TestStudyResumesInEveryStage(t *testing.T) {
 	for all, stop := steps, 1; stop <= all; stop += 2 {
 		var saved []byte
 		first := &capacity.Study{Report: &capacity.Report{Plan: p}, Run: "first", Measure: counting}
-		first.Stepped = func(string, capacity.Step, bool) (err error) {
+		first.Stepped = func(string, capacity.Step) (err error) {
 			if saved, err = json.Marshal(first.Report); steps == stop {
 				return errors.New("interrupted")
 			}

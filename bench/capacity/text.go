@@ -63,7 +63,7 @@ func (r *Report) answer() string {
 func (r Ratio) describe(first string) string {
 	switch {
 	case r.Withheld != "":
-		return fmt.Sprintf("there is no ratio to %s, because %s", r.To, r.Withheld)
+		return fmt.Sprintf("there is no ratio of %s to %s, because %s", first, r.To, r.Withheld)
 	case r.Low > 1 && r.Factor > Precision:
 		return fmt.Sprintf("%s sustains %.1f times as much as %s", first, r.Factor, r.To)
 	case r.High < 1 && r.Factor < 1/Precision:

@@ -18,9 +18,6 @@ func Capacity(r *capacity.Report) reports.Measurement {
 	m := reports.Measurement{Title: "Capacity", Answer: r.Answer, Facts: capacityFacts(r)}
 	for _, o := range r.Outcomes {
 		m.Words = append(m.Words, o.Cluster+": "+strings.Join(append([]string{o.Explanation}, o.Warnings...), " "))
-		if len(r.Outcomes) > 1 {
-			m.Sides = append(m.Sides, o.Cluster)
-		}
 	}
 	m.Sections = []reports.Section{roundsSection(r)}
 	for _, o := range r.Outcomes {
@@ -32,21 +29,24 @@ func Capacity(r *capacity.Report) reports.Measurement {
 
 func throughputChart(r *capacity.Report, name string) reports.Chart {
 	return reports.Chart{
-		Name: name, Words: "each point is a step", X: reports.Axis{Name: "achieved throughput, MiB/s"}, Y: reports.Axis{Name: "p99 in ms, " + r.Interval(), Log: true},
+		Name: name, Words: "each point is a step", X: reports.Axis{Name: "offered throughput, MiB/s"}, Y: reports.Axis{Name: "p99 in ms, " + r.Interval(), Log: true},
 		Limit: reports.Tick{At: r.Plan.P99Ms, Words: fmt.Sprintf("limit: %g ms", r.Plan.P99Ms)},
 	}
 }
 
 // stepCurve returns the steps of a trial in the order of their rates. Of several at one rate, it has the last.
-func stepCurve(t *capacity.Trial, name string, side int) reports.Curve {
+// It omits a step that passed although a lower rate failed, because the search did not count it.
+func stepCurve(r *capacity.Report, t *capacity.Trial, name string, side int) reports.Curve {
 	byRate := map[int]capacity.Step{}
 	for _, step := range t.Steps {
 		byRate[step.Rate] = step
 	}
 	curve := reports.Curve{Name: name, Side: side % colours, Dashed: side >= colours, Dots: true}
+	valueMiB := float64(r.Workload(t).MeanBytes()) / (1 << 20)
 	for _, rate := range slices.Sorted(maps.Keys(byRate)) {
-		step := byRate[rate]
-		curve.Points, curve.Tips = append(curve.Points, [2]float64{step.MiBPerSecond, step.Latency.P99}), append(curve.Tips, step.String())
+		if step := byRate[rate]; rate <= t.Best.Rate || !r.Plan.Sustains(step) {
+			curve.Points, curve.Tips = append(curve.Points, [2]float64{float64(rate) * valueMiB, step.Latency.P99}), append(curve.Tips, step.String())
+		}
 	}
 	return curve
 }
@@ -60,7 +60,7 @@ func roundsSection(r *capacity.Report) reports.Section {
 	for i, o := range r.Outcomes {
 		var rates []string
 		for _, t := range r.Of(o.Cluster, capacity.Final) {
-			curve := stepCurve(t, o.Cluster, i)
+			curve := stepCurve(r, t, o.Cluster, i)
 			if t != o.Median {
 				curve = reports.Curve{Side: i, Thin: true, Points: curve.Points}
 				chart.Words = "each point is a step of the median round; thin lines are the other rounds"
@@ -108,14 +108,14 @@ func settingSection(r *capacity.Report, o capacity.Outcome) reports.Section {
 		for i, value := range v.Values {
 			setting[v.Key] = value
 			at := slices.IndexFunc(trials, func(t *capacity.Trial) bool { return maps.Equal(t.Setting, setting) })
-			chart.Curves = append(chart.Curves, stepCurve(trials[at], v.Key+"="+value, i))
+			chart.Curves = append(chart.Curves, stepCurve(r, trials[at], v.Key+"="+value, i))
 		}
 		setting[v.Key] = o.Median.Setting[v.Key]
 		if len(v.Values) > 1 {
 			section.Charts = append(section.Charts, chart)
 		}
 	}
-	table := reports.Table{Name: "Highest rate of each setting, before confirmation", Columns: append(columns("", "records/s", "MiB/s", "p99, ms"), reports.Column{Name: "limited by"})}
+	table := reports.Table{Name: "Highest rate of each setting, before confirmation", Columns: columns("", "records/s", "MiB/s", "p99, ms", "limited by")}
 	for _, t := range trials {
 		name := r.Purpose(t)
 		if o.Sustained.Rate > 0 && maps.Equal(t.Setting, o.Median.Setting) {
@@ -136,7 +136,7 @@ func stepTables(r *capacity.Report) (tables []reports.Table) {
 				if s.Confirmation {
 					name += ", confirmation"
 				}
-				if (capacity.Search{P99Ms: r.Plan.P99Ms}).Sustains(s) {
+				if r.Plan.Sustains(s) {
 					passed = "yes"
 				}
 				table.Rows = append(table.Rows, []string{

@@ -119,11 +119,11 @@ func (r *capacityRun) measure(ctx context.Context, c capacity.Cluster, w bench.W
 	return result, t.Explain(err)
 }
 
-func (r *capacityRun) stepped(doing string, step capacity.Step, sustained bool) error {
+func (r *capacityRun) stepped(doing string, step capacity.Step) error {
 	if step.Confirmation {
 		doing += ", confirmation"
 	}
-	fmt.Fprintf(r.out, "[%s left] %s: %v, %s\n", r.left(), doing, step, map[bool]string{true: "passed", false: "failed"}[sustained])
+	fmt.Fprintf(r.out, "[%s left] %s: %v, %s\n", r.left(), doing, step, map[bool]string{true: "passed", false: "failed"}[r.study.Plan.Sustains(step)])
 	return r.journal.save(r.study.Report)
 }
 
