@@ -137,18 +137,64 @@ func TestCleanStopWaitsOnlyForASuccessor(t *testing.T) {
 				w := c.startAcksOneWriter()
 				defer w.stop()
 				time.Sleep(2 * time.Second)
-				c.block(syscall.ECONNREFUSED, func(from int, to string) bool { return from == 4 && to == "node1:9092" })
+				c.silence(4, 1, 2, 3, 5)
 				time.AfterFunc(6*time.Second, func() { c.block(nil, nil) })
 				time.Sleep(500 * time.Millisecond)
-				start := time.Now()
-				testutil.Must(t, c.brokers[1].Shutdown(t.Context()))
-				took, leader := time.Since(start), c.brokers[2].controller.Image().Topic("t").Partition(0).Leader
-				if took > time.Duration(test.within)*time.Second || int(leader) != test.want {
-					t.Errorf("got leader %d after %v of simulated time, want %d within %d s", leader, took, test.want, test.within)
+				stopped := make(chan error, 1)
+				go func() { stopped <- c.brokers[1].Shutdown(t.Context()) }()
+				gap, leader := w.longestGap(15*time.Second), c.brokers[2].controller.Image().Topic("t").Partition(0).Leader
+				if gap > time.Duration(test.within)*time.Second || int(leader) != test.want {
+					t.Errorf("got leader %d and a gap of %v of simulated time, want %d and at most %d s", leader, gap, test.want, test.within)
 				}
-				time.Sleep(10 * time.Second)
+				testutil.Must(t, <-stopped)
 				w.stop()
 				c.wantAcknowledgedRecords(w, 2)
+			})
+		})
+	}
+}
+
+func TestSuccessorOfAStoppedLeaderAcknowledgesWithoutTheQuorum(t *testing.T) {
+	inBubble(t, nil, func(t *testing.T, c *firewalledCluster) {
+		successor := c.activeController()
+		leader, silent := successor%3+1, (successor+1)%3+1
+		create(t.Context(), t, c.client(), "t", []int32{int32(leader), int32(successor), int32(silent)})
+		w := c.startAcksOneWriter()
+		time.Sleep(2 * time.Second)
+		w.stop() // A retry within milliseconds would request the lease in time.
+		c.silence(silent, leader, successor)
+		defer c.block(nil, nil)
+		testutil.Must(t, c.brokers[leader].Shutdown(t.Context()))
+		w = c.startAcksOneWriter()
+		defer w.stop()
+		if gap := w.longestGap(8 * time.Second); gap > 3*time.Second {
+			t.Errorf("no write was acknowledged for %v of simulated time, although the new leader runs", gap)
+		}
+	})
+}
+
+func TestStopWithoutFollowersStoresNoUnacknowledgedRecords(t *testing.T) {
+	for name, test := range map[string]struct {
+		failure syscall.Errno
+		within  time.Duration
+	}{"crashed": {syscall.ECONNREFUSED, 2 * time.Second}, "vanished": {syscall.EHOSTUNREACH, time.Minute}} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, nil, func(t *testing.T, c *firewalledCluster) {
+				create(t.Context(), t, c.client(), "t", []int32{3, 1, 2})
+				w := c.startAcksOneWriter()
+				defer w.stop()
+				time.Sleep(2 * time.Second)
+				p, err := c.brokers[3].replicas.PartitionByName("t", 0)
+				testutil.Must(t, err)
+				log := p.Log()
+				c.block(test.failure, func(int, string) bool { return true })
+				defer c.block(nil, nil)
+				time.Sleep(2 * time.Second)
+				start := time.Now()
+				testutil.Must(t, c.brokers[3].Shutdown(t.Context()))
+				if took, extra := time.Since(start), int(log.EndOffset())-w.count(); took > test.within || extra > 0 {
+					t.Errorf("got %d unacknowledged records after %v of simulated time, want none within %v", extra, took, test.within)
+				}
 			})
 		})
 	}

@@ -77,11 +77,11 @@ func (c *Controller) serving() *active {
 	return c.active.Load()
 }
 
-func (h *ownHealth) attach(req *kmsg.BrokerHeartbeatRequest, handover *health.Handover) {
+func (h *ownHealth) attach(req *kmsg.BrokerHeartbeatRequest, handover *health.Handover, stopping bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	report := h.report
-	report.Handover = handover
+	report.Handover, report.Stopping = handover, handover != nil && stopping
 	report.Attach(&req.UnknownTags)
 }
 

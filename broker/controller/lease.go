@@ -11,6 +11,7 @@ import (
 	"odradek/broker/base/pause"
 	"odradek/broker/config"
 	"odradek/broker/controller/decide"
+	"odradek/broker/metadata"
 	"odradek/broker/protocol/health"
 )
 
@@ -91,6 +92,23 @@ func (c *Controller) updateLease(resp *kmsg.BrokerHeartbeatResponse, sentAt time
 	case !l.is(health.Held):
 		l.heldSince.Store(&sentAt)
 		l.state.Store(int32(health.Held))
+	}
+}
+
+// inheritLease requests the lease if this node has replaced a leader that has one, and is stopping. The
+// first write would request it too, but the quorum may end with that node.
+func (c *Controller) inheritLease(image *metadata.Image) {
+	for id, broker := range image.Brokers {
+		if !broker.ShuttingDown || broker.Fenced || !broker.Is(metadata.AcksAlone) {
+			continue
+		}
+		inherited := func(p *metadata.Partition) bool { return p.Leader == c.cfg.NodeID && slices.Contains(p.Replicas, id) }
+		for topic := range image.AllTopics() {
+			if slices.ContainsFunc(topic.Partitions, inherited) {
+				c.Lease()
+				return
+			}
+		}
 	}
 }
 

@@ -307,6 +307,7 @@ func (c *Controller) sendHeartbeats(ctx context.Context) bool {
 				waiting = false
 			case <-imageChanged:
 				image, imageChanged = c.dispatch.changed()
+				c.inheritLease(image)
 				waiting = !c.wantsHeartbeat(image, wantFence)
 			case <-interval.C:
 				if waiting = buggify.Fires(buggify.SkipHeartbeat) && time.Until(expiry) > pause*3/2; waiting {
@@ -398,7 +399,7 @@ func (c *Controller) heartbeat(ctx context.Context, image *metadata.Image, wantF
 	if leased {
 		req.UnknownTags.Set(decide.AcksAloneTag, nil)
 	}
-	c.health.attach(req, handover)
+	c.health.attach(req, handover, c.lease.leaving.Load())
 	history := c.historyReport()
 	history.attach(&req.UnknownTags)
 	reply, version, err := c.send(ctx, req)

@@ -36,15 +36,15 @@ var (
 //
 // It returns ctx.Err(), ErrClosed, or an error if the node is not registered or there is no quorum.
 func (c *Controller) Shutdown(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go c.watchQuorum(ctx, cancel)
 	c.giveUpLease(ctx)
 	c.stopSession()
 	if c.BrokerEpoch() < 0 {
 		return errNotRegistered // it leads nothing, and may never reach a controller
 	}
 	c.updateUnverified() // before the shutdown moves this node from ISRs to ELRs
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go c.watchQuorum(ctx, cancel)
 	if err := c.leave(ctx); err != nil {
 		if errors.Is(err, context.Canceled) {
 			return context.Cause(ctx)

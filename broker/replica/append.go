@@ -168,6 +168,9 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 	if p.lead == nil || p.tiering.leader != nil && p.tiering.leader.Adopting() {
 		return kerr.NotLeaderForPartition
 	}
+	if acks == 1 && p.manager.isStopping() && p.isHeldUpBy(cutOff{p.lead.replicas, handoverWait}) {
+		return kerr.NotLeaderForPartition // It would be stored without an acknowledgement, and then retried.
+	}
 	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend) || p.isStuck()) {
 		return kerr.NotEnoughReplicas
 	}

@@ -56,9 +56,12 @@ func (p *Partition) CanCommit() (ok bool) {
 // held and this node is the leader.
 func (p *Partition) isStuck() bool {
 	cut := p.manager.cutOff.Load()
-	if cut == nil {
-		return false
-	}
+	return cut != nil && p.isHeldUpBy(*cut)
+}
+
+// isHeldUpBy reports whether the ISR is too small, or has a silent one of some brokers. p.mu is held and
+// this node is the leader.
+func (p *Partition) isHeldUpBy(cut cutOff) bool {
 	return p.lead.underMinISR() || slices.ContainsFunc(p.lead.followers, func(f *progress) bool {
 		if !p.lead.isr.inMaximal(f.id) || !slices.Contains(cut.brokers, f.id) {
 			return false

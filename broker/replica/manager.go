@@ -48,6 +48,8 @@ type ManagerConfig struct {
 	Lease func() health.Lease
 	// UpToDate is controller.Controller.UpToDate. It is required if Lease is set.
 	UpToDate func() time.Time
+	// Stopping reports whether a controlled shutdown has begun, which ends the lease. It may be nil.
+	Stopping func() bool
 	// TopicSettings derives a topic's settings from the image's configs.
 	TopicSettings func(img *metadata.Image, topic string) TopicSettings
 	// Complete reports whether img contains everything that was committed before this process

@@ -113,6 +113,8 @@ func (m *Manager) lease() health.Lease {
 	return health.NoLease
 }
 
+func (m *Manager) isStopping() bool { return m.cfg.Stopping != nil && m.cfg.Stopping() }
+
 // Tails lists the partitions in which this node has acknowledged records above the high watermark. It does
 // not wait for the disk: no follower counts as having copied the tail of a partition that is locked
 // or withdrawn.

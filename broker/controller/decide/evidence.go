@@ -69,14 +69,14 @@ func (e Evidence) Vanished() []int32 {
 }
 
 // canReplace reports whether each replicated partition has another in-sync replica that has outlived a
-// silent node, and whether the cluster can follow new leaders promptly.
+// silent node and keeps running, and whether the cluster can follow new leaders promptly.
 func (e Evidence) canReplace(node int32) bool {
 	for id, report := range e.Heartbeats {
 		if e.Image.Alive(id) && (id != node && report.SlowSync || len(report.Undialable) > 0) {
 			return false
 		}
 	}
-	survivors := e.heardSince(e.Heartbeats[node].At.Add(e.Confirmation))
+	survivors := e.heardSince(e.Heartbeats[node].At.Add(e.Confirmation)).where(func(id int32) bool { return !e.Heartbeats[id].Stopping })
 	for topic := range e.Image.AllTopics() {
 		for _, p := range topic.Partitions {
 			if len(p.Replicas) > 1 && slices.Contains(p.ISR, node) && !overlaps(p.ISR, survivors) {

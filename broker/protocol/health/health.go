@@ -41,6 +41,8 @@ type Report struct {
 	Undialable []int32 `json:"undialable,omitempty"`
 	// Handover is set once the node's lease is Ending.
 	Handover *Handover `json:"handover,omitempty"`
+	// Stopping means that the node hands over because it is about to stop.
+	Stopping bool `json:"stopping,omitempty"`
 }
 
 // Lease is a broker's right to acknowledge records with acks=1 that no other replica has.
@@ -71,7 +73,7 @@ type Tail struct {
 
 // Equal reports whether two reports are the same.
 func (r Report) Equal(o Report) bool {
-	return r.Handover == o.Handover && r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.SlowSync == o.SlowSync && r.StaleMetadata == o.StaleMetadata &&
+	return r.Handover == o.Handover && r.Stopping == o.Stopping && r.StalledDir == o.StalledDir && r.SyncOnly == o.SyncOnly && r.SlowSync == o.SlowSync && r.StaleMetadata == o.StaleMetadata &&
 		slices.Equal(r.Unreachable, o.Unreachable) && slices.Equal(r.Slow, o.Slow) && slices.Equal(r.Undialable, o.Undialable)
 }
 
