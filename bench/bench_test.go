@@ -5,6 +5,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -120,6 +121,18 @@ func TestPresets(t *testing.T) {
 	}
 	if _, err := Preset("nothing"); err == nil || !strings.Contains(err.Error(), "default") {
 		t.Errorf("unknown preset: got error %v, want one that lists the presets", err)
+	}
+}
+
+func TestManualListsEveryFieldOfAWorkload(t *testing.T) {
+	page, err := os.ReadFile("../docs/benchmarks.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for field := range reflect.TypeFor[Workload]().Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "-" && !strings.Contains(string(page), "`"+name+"`") {
+			t.Errorf("docs/benchmarks.md lacks the field %s", name)
+		}
 	}
 }
 
