@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,15 +53,9 @@ func (c *Controller) ReportHealth(report health.Report) {
 	}
 }
 
-// Dispensable reports whether the other voters are a majority without this node and the absent ones.
-func (c *Controller) Dispensable(absent ...int32) bool {
-	present := 0
-	for _, voter := range c.raft.OtherVoters() {
-		if !slices.Contains(absent, nodeOf(c.Image(), voter.ID)) {
-			present++
-		}
-	}
-	return health.Most(present, len(c.raft.Voters()))
+// Dispensable reports whether the other voters are a majority without this node.
+func (c *Controller) Dispensable() bool {
+	return health.Most(len(c.raft.OtherVoters()), len(c.raft.Voters()))
 }
 
 func (c *Controller) mayDemote() bool {

@@ -213,6 +213,18 @@ var Bugs = []Bug{
 		Fixed: "controller: hand over before every planned change of leader",
 	},
 	{
+		Name:  "last-peer-silences-leader",
+		Seen:  "a leader disconnects its clients while a follower is down and the only voter hangs",
+		Cause: "it took the silence of its last peer for its own isolation",
+		Fixed: "vitals: count a node as isolated only if two others are silent",
+	},
+	{
+		Name:  "restarted-peer-silences-leader",
+		Seen:  "a leader disconnects its clients while the only voter hangs and a follower restarts",
+		Cause: "the follower could not register, and closed its connections, which counted as silence",
+		Fixed: "vitals: count a node as isolated only if two others are silent",
+	},
+	{
 		Name:  "copy-forgets-former-addresses",
 		Seen:  "a broker of a copied cluster connects to the original's voters",
 		Cause: "it adopted the former addresses of a recovered quorum, which no longer knew those voters",

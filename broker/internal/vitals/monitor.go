@@ -9,13 +9,11 @@ package vitals
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"odradek/broker/base/pause"
@@ -65,9 +63,9 @@ type State struct {
 	// AloneFor is how long the node has reached neither a controller nor most other brokers, if they
 	// could continue without it.
 	AloneFor time.Duration
-	// Isolated means that it is alone, that no broker responds or refuses its connections, and that most
-	// voters were running when it last heard of them. One that refuses them is probably down, although a
-	// firewall can refuse them too.
+	// Isolated means that it is alone, and that no broker responds or refuses its connections. One that
+	// refuses them is probably down or starting, although a firewall can refuse them too. It takes two
+	// silent nodes, because a single one may just as well have vanished itself.
 	Isolated bool
 	// Outdated means that the node was fenced or demoted, and can't apply the metadata that records it.
 	Outdated bool
@@ -223,7 +221,7 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 		if p.undialable {
 			s.Undialable = append(s.Undialable, id)
 		}
-		refused = refused || errors.Is(p.err, syscall.ECONNREFUSED)
+		refused = refused || p.refuses()
 		s.Outdated = s.Outdated || detached && p.fencedIn > image.Version
 		// A peer at its connection limit fails pings, but is not slow while fetches from it succeed.
 		onlyPingsFail := p.err != nil && !p.redial && p.silent <= quietTicks
@@ -241,19 +239,19 @@ func (m *Monitor) tickPeers(ctx context.Context, s *State, image *metadata.Image
 	}
 	if alone := detached && health.Most(len(s.Unreachable), len(active)) && m.cfg.Controller.Dispensable(); alone {
 		s.AloneFor = m.State().AloneFor + m.patience/patienceTicks
-		s.Isolated = len(s.Unreachable) == len(active) && !refused && m.cfg.Controller.Dispensable(stoppedBrokers(image)...)
+		s.Isolated = len(s.Unreachable) == len(active) && !refused && len(active)+dedicatedControllers(image) > 1
 	}
 	m.detached = detached
 }
 
-// stoppedBrokers returns the brokers that are fenced or shutting down.
-func stoppedBrokers(image *metadata.Image) (stopped []int32) {
-	for id, b := range image.Brokers {
-		if b.Serves() && !image.Active(id) {
-			stopped = append(stopped, id)
+// dedicatedControllers counts the nodes that are not brokers.
+func dedicatedControllers(image *metadata.Image) (count int) {
+	for _, b := range image.Brokers {
+		if !b.Serves() {
+			count++
 		}
 	}
-	return stopped
+	return count
 }
 
 // updatePeers returns the other active brokers in ascending order, and gives each an entry. A fenced

@@ -3,7 +3,9 @@ package vitals
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -44,6 +46,12 @@ type pong struct {
 	fencedIn uint64
 	// throttledUntil is when the peer will read the next request, if a quota delays that.
 	throttledUntil time.Time
+}
+
+// refuses reports whether the peer's machine has refused or closed the last ping's connection. A process
+// that can't register closes them.
+func (p *peer) refuses() bool {
+	return errors.Is(p.err, syscall.ECONNREFUSED) || errors.Is(p.err, syscall.ECONNRESET) || errors.Is(p.err, io.EOF)
 }
 
 func (p *peer) disconnect() {
