@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -135,7 +136,7 @@ func (p Plan) workload(c Cluster, setting Setting) (bench.Workload, error) {
 			return w, err
 		}
 	}
-	w.Rate, w.Records, w.WarmupSeconds, w.LeadInSeconds, w.Seconds = 1, 0, 0, leadInShare*p.Seconds, p.Seconds
+	w.Rate, w.Records, w.WarmupSeconds, w.LeadInSeconds, w.Seconds = 1, 0, 0, math.Round(leadInShare*p.Seconds*1000)/1000, p.Seconds
 	if w.Read == "" || w.Read == "after" {
 		w.Read = "beside"
 	}
@@ -175,7 +176,7 @@ func (p Plan) StepDuration() time.Duration {
 }
 
 // The usual lengths in steps, for estimates. That of a search includes the rests after overloads.
-const usualSearchSteps, usualWarmupSteps = 8, 6
+const usualSearchSteps, usualWarmupSteps = 8, 8
 
 // stepOverhead is about how long it takes to create, connect to and erase a topic.
 const stepOverhead = time.Second

@@ -45,6 +45,15 @@ type Outcome struct {
 	Median *Trial `json:"-"`
 }
 
+// spreadMax is the factor by which a cluster's rounds may differ. More shows that something has disturbed them.
+const spreadMax = 2
+
+func (o Outcome) isErratic() bool { return slices.Max(o.Rates) > spreadMax*slices.Min(o.Rates) }
+
+func (o Outcome) describeSpread() string {
+	return fmt.Sprintf("the rounds of %s differ too much, from %s to %s records/s", o.Cluster, Count(slices.Min(o.Rates)), Count(slices.Max(o.Rates)))
+}
+
 // A Limit is what has ended a search.
 type Limit string
 
@@ -129,6 +138,9 @@ func (r *Report) conclude() {
 		for _, t := range rounds {
 			o.Rates = append(o.Rates, t.Best.Rate)
 		}
+		if o.isErratic() {
+			o.Warnings = append(o.Warnings, "Don't rely on this rate, because "+o.describeSpread()+". Look for other load, and measure again.")
+		}
 		r.Outcomes = append(r.Outcomes, o)
 	}
 	for _, other := range r.Outcomes[1:] {
@@ -160,6 +172,10 @@ func (r *Report) ratio(first, other Outcome) Ratio {
 		ratio.Withheld = "the runs differ in " + strings.Join(differences, ", ")
 	case slices.Min(first.Rates) == 0 || slices.Min(other.Rates) == 0:
 		ratio.Withheld = "a round sustained no rate"
+	case first.isErratic():
+		ratio.Withheld = first.describeSpread()
+	case other.isErratic():
+		ratio.Withheld = other.describeSpread()
 	case r.Plan.Rounds == 1:
 		ratio.Withheld = "a single round does not show how much the rates vary"
 	case ratio.Withheld == "":

@@ -193,25 +193,42 @@ func (s *Study) step(c Cluster, w bench.Workload, probe Probe) (Step, error) {
 	return probe.Step(result), nil
 }
 
-// warmUp loads a cluster with half of what it has sustained, until its latency has settled. It does so once in
-// each invocation, because the cluster may have restarted since the last.
+// warmUp loads a cluster with half of what it has sustained, until its latency has settled. It starts again at
+// a higher rate if the cluster now sustains twice as much as before. It does so once in each invocation,
+// because the cluster may have restarted since the last.
 func (s *Study) warmUp(c Cluster, earlier *Trial) error {
 	if s.warmups[c.Name] != nil {
 		return nil
 	}
-	w := s.Workload(earlier)
+	w, warmup := s.Workload(earlier), &Warmup{}
 	seconds := w.LeadInSeconds + w.Seconds
-	var windows []Window
-	for Judge(windows).Continues(0, (warmupWindowsMax-0.5)*seconds) {
-		step, err := s.step(c, w, Probe{Rate: s.halfOf(earlier, w)})
+	load := func(rate int) (Step, error) {
+		step, err := s.step(c, w, Probe{Rate: rate})
 		if err != nil {
-			return err
+			return step, err
 		}
-		windows = append(windows, Window{Seconds: seconds, Latency: step.Latency.P50 / 1000})
-		if err := s.Stepped(c.Name+", warm-up", step); err != nil {
-			return err
+		warmup.Seconds += seconds
+		return step, s.Stepped(c.Name+", warm-up", step)
+	}
+	for rate, settledAt := s.halfOf(earlier, w), 0; rate > settledAt; {
+		var windows []Window
+		for Judge(windows).Continues(0, (warmupWindowsMax-0.5)*seconds) {
+			step, err := load(rate)
+			if err != nil {
+				return err
+			}
+			windows = append(windows, Window{Seconds: seconds, Latency: step.Latency.P50 / 1000})
+		}
+		for warmup.Settled, settledAt = Judge(windows).Settled, rate; 4*rate <= s.Plan.search(w).Max; rate *= 2 {
+			step, err := load(4 * rate)
+			if err != nil {
+				return err
+			}
+			if !s.Plan.Sustains(step) {
+				break
+			}
 		}
 	}
-	s.warmups[c.Name] = new(Judge(windows))
+	s.warmups[c.Name] = warmup
 	return nil
 }

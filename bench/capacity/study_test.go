@@ -63,7 +63,7 @@ func html(t *testing.T, r *capacity.Report) string {
 }
 
 func TestRatioNeedsTheWholeMethod(t *testing.T) {
-	drift := 1.0
+	drift, confirmations := 1.0, 0
 	for want, test := range map[string]struct {
 		plan   func(*capacity.Plan)
 		result func(string, *bench.Result)
@@ -77,7 +77,13 @@ func TestRatioNeedsTheWholeMethod(t *testing.T) {
 		"the load generator limited slow":            {result: func(_ string, r *bench.Result) { r.Produce.Client = 2 * r.Produce.Seconds }},
 		"other programs":                             {result: func(_ string, r *bench.Result) { r.Produce.Busy = 1 }},
 		"slow sustains none of the rates":            {result: func(_ string, r *bench.Result) { r.EndToEndMs.P99 = 51 }},
-		"the warm-up of slow did not settle":         {result: func(_ string, r *bench.Result) { drift *= 0.9; r.EndToEndMs.P50 = drift }},
+		"the rounds of fast differ": {result: func(name string, r *bench.Result) {
+			if r.Workload.Seconds > 5 && name == "fast" {
+				confirmations++
+			}
+			r.RateMissed = r.RateMissed || confirmations > 1 && r.Workload.Rate > 9000
+		}},
+		"the warm-up of slow did not settle": {result: func(_ string, r *bench.Result) { drift *= 0.9; r.EndToEndMs.P50 = drift }},
 	} {
 		p := plan(3, "slow", "fast")
 		if test.plan != nil {
@@ -87,6 +93,27 @@ func TestRatioNeedsTheWholeMethod(t *testing.T) {
 		if hasRatio := r.Ratios[0].Factor > 0; !strings.Contains(r.Answer, want) || hasRatio == strings.Contains(r.Answer, "no ratio") || hasRatio != strings.Contains(html(t, r), "The ratio of") {
 			t.Errorf("got %q and the ratio %+v, want %q, and either a ratio or a reason", r.Answer, r.Ratios[0], want)
 		}
+	}
+}
+
+// A broker with a JIT compiler may fail its first step, and needs a real load to become fast.
+func TestWarmupRisesWithTheRateThatAClusterSustains(t *testing.T) {
+	steps, last := 0, 0
+	s := &capacity.Study{Report: &capacity.Report{Plan: plan(1, "a")}}
+	s.Measure = model(func(_ string, r *bench.Result) {
+		if steps++; steps == 1 {
+			r.EndToEndMs.P99 = 60
+		}
+	})
+	s.Stepped = func(doing string, step capacity.Step) error {
+		if strings.HasSuffix(doing, "warm-up") && s.Plan.Sustains(step) {
+			last = step.Rate
+		}
+		return nil
+	}
+	testutil.Must(t, s.Complete())
+	if sustained := s.Outcomes[0].Sustained.Rate; 4*last < sustained {
+		t.Errorf("the warm-up ended at %d records/s, want at least a quarter of the sustained %d", last, sustained)
 	}
 }
 

@@ -48,7 +48,7 @@ func (r *Report) answer() string {
 		switch {
 		case o.Sustained.Rate == 0:
 			rate = "none of the rates that were tried"
-		case outsideLimits[o.Limit] != "":
+		case outsideLimits[o.Limit] != "" || o.Limit == BySharedMachine:
 			rate = "at least " + rate
 		}
 		rates = append(rates, o.Cluster+" sustains "+rate)
@@ -78,7 +78,7 @@ func (r *Report) explanation(t *Trial) string {
 	if limit == BySize {
 		return fmt.Sprintf("No rate failed, so the load generator was not the limit: a higher one would write more than %g GiB in a step. Raise --max-gib to find the cluster's limit.", r.Plan.MaxGiB)
 	}
-	text := fmt.Sprintf("The lowest step that failed had %v. ", t.Failed)
+	text := fmt.Sprintf("The search ended below a failed step of %v. ", t.Failed)
 	if limit == ByUnknown {
 		return text + "It is unknown whether the load generator was the limit, because this system does not report its CPU time."
 	}
@@ -118,6 +118,9 @@ func (r *Report) warnings(t *Trial) (warnings []string) {
 	if slices.ContainsFunc(r.Of(t.Cluster, Final), func(round *Trial) bool { return !round.Warmup.Settled }) {
 		warnings = append(warnings, "The latency did not settle during the warm-up, so another run may find another rate.")
 	}
+	if own, first := r.cluster(t.Cluster), r.Plan.Clusters[0]; own.Security != first.Security {
+		warnings = append(warnings, fmt.Sprintf("Its clients used %s, and those of %s used %s.", own.Security, first.Name, first.Security))
+	}
 	if w.Sample != nil && w.Compression != "none" && w.Sample.Bytes < int64(w.BatchBytes)*int64(w.Partitions) {
 		warnings = append(warnings, "The sample is smaller than one batch for each partition. Batches may repeat records, and then compress better than real ones.")
 	}
@@ -134,7 +137,8 @@ func (r *Report) method() []string {
 			"Latency counts from the time at which a record was due, however late it was sent. MiB/s counts values before compression.", p.Seconds, leadInShare*p.Seconds, r.Interval(), p.P99Ms),
 		fmt.Sprintf("A search doubles the rate until a step fails, and then bisects to within %.0f %%. A round's rate counts only after a confirmation of %g s, and is lowered until one passes.",
 			100*(Precision-1), ConfirmationFactor*p.Seconds),
-		fmt.Sprintf("A coarse survey comes first. Each cluster then warms up at half of that rate, until the median latency of two steps is within %.0f %% of the two before, or for at most %d steps.", 100*driftMax, warmupWindowsMax),
+		fmt.Sprintf("A coarse survey comes first. Each cluster then warms up at half of that rate, until the median latency of two steps is within %.0f %% of the two before, or for at most %d steps. "+
+			"If it then sustains twice the survey's rate, it warms up again under a higher load.", 100*driftMax, warmupWindowsMax),
 	}
 	if p.Settings() > 1 {
 		method = append(method, fmt.Sprintf("The settings were varied one key after another, each with the best values of the keys before it, so not every combination was tried. "+
@@ -145,8 +149,8 @@ func (r *Report) method() []string {
 		rounds = fmt.Sprintf("Each figure is that of the median of %d rounds.", p.Rounds)
 	}
 	if len(p.Clusters) > 1 {
-		rounds += " The clusters took turns. A ratio needs several rounds, settled warm-ups, the same workload, acks and number of replicas, and searches that the clusters themselves ended. " +
-			"Their hardware, security and configuration may still differ."
+		rounds += fmt.Sprintf(" The clusters took turns. A ratio needs several rounds within a factor of %d, settled warm-ups, the same workload, acks and number of replicas, and searches that the clusters themselves ended. "+
+			"Their hardware, security and configuration may still differ.", spreadMax)
 	}
 	if r.Sample != nil {
 		method = append(method, "The producers repeat the sample's keys, values and headers unchanged. Consumers take the time from a record's timestamp, so their latencies are accurate to half a millisecond.")

@@ -90,7 +90,7 @@ func (r *capacityRun) announce() {
 	if len(r.study.Trials) > 0 {
 		fmt.Fprintf(r.out, "Resuming from %s.\n", r.journal.name)
 	}
-	fmt.Fprintf(r.out, "Measuring %s with %s in %s takes about %s. Each step writes at most %g GiB to a new topic, and erases it.\n",
+	fmt.Fprintf(r.out, "Measuring %s with %s in %s takes about %s, or longer if the latency is erratic. Each step writes at most %g GiB to a new topic, and erases it.\n",
 		english.Plural(len(p.Clusters), "cluster", ""), english.Plural(p.Settings(), "setting", ""), english.Plural(p.Rounds, "round", ""), r.left(), p.MaxGiB)
 }
 
