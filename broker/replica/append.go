@@ -169,7 +169,7 @@ func (p *Partition) checkAppend(acks int16) *kerr.Error {
 		return kerr.NotLeaderForPartition
 	}
 	if acks == 1 && p.manager.isStopping() && p.isHeldUpBy(cutOff{p.lead.replicas, handoverWait}) {
-		return kerr.NotLeaderForPartition // It would be stored without an acknowledgement, and then retried.
+		return kerr.NotEnoughReplicas // It would be stored without an acknowledgement, and then retried.
 	}
 	if acks == -1 && (p.lead.underMinISR() || buggify.Fires(buggify.RefuseAppend) || p.isStuck()) {
 		return kerr.NotEnoughReplicas
