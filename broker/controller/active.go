@@ -430,8 +430,8 @@ func (a *active) recordHeartbeats(batch []*pending, responses []kmsg.Response, n
 				a.members.trigger()
 			}
 			s := a.sessions.nodes[req.BrokerID]
-			s.full, s.health = reportsFullDisk(req), health.Attached[health.Report](&req.UnknownTags)
-			s.tails = decide.TailsOf(s.health.Handover)
+			s.full = reportsFullDisk(req)
+			a.sessions.report(s, health.Attached[health.Report](&req.UnknownTags), now)
 		}
 	}
 	a.c.logViolation(a.sessions.checkHeartbeats(batch, responses, now))

@@ -33,6 +33,8 @@ type sessions struct {
 	nodes   map[int32]*session
 	// listenedAt is the time of the last call of listen.
 	listenedAt time.Time
+	// resumedAt is when the controller began to listen, or continued after most of a session.
+	resumedAt time.Time
 }
 
 type session struct {
@@ -62,7 +64,7 @@ type session struct {
 }
 
 func newSessions(timeout time.Duration, image *metadata.Image, now time.Time) *sessions {
-	s := &sessions{timeout: timeout, nodes: map[int32]*session{}, listenedAt: now}
+	s := &sessions{timeout: timeout, nodes: map[int32]*session{}, listenedAt: now, resumedAt: now}
 	for id, broker := range image.Brokers {
 		s.nodes[id] = &session{epoch: broker.Epoch, deadline: now.Add(timeout), version: -1}
 	}
@@ -80,8 +82,23 @@ func (s *sessions) listen(now time.Time) {
 		for _, known := range s.nodes {
 			known.deadline = earliest(known.deadline.Add(late), now.Add(s.timeout))
 		}
+		if late > s.timeout/2 {
+			s.resumedAt = now
+			for _, known := range s.nodes {
+				s.report(known, known.health, now)
+			}
+		}
 	}
 	s.listenedAt = now
+}
+
+// report stores a node's report. A node that gets no response for a session acknowledges alone again, so a
+// handover is void if it may have been sent before the controller resumed. The node repeats it soon.
+func (s *sessions) report(known *session, report health.Report, now time.Time) {
+	if now.Sub(s.resumedAt) < health.ReviewInterval {
+		report.Handover = nil
+	}
+	known.health, known.tails = report, decide.TailsOf(report.Handover)
 }
 
 // touch records a heartbeat and extends the node's session. version is the node's metadata version,
