@@ -177,10 +177,15 @@ func (p *Plan) MinInsyncReplicasMax(topic string) int {
 // uncleanRecoveryKey is how long a partition waits for its replicas before an unclean election.
 const uncleanRecoveryKey = "unclean.recovery.timeout.ms"
 
+// LimitsRecovery reports whether a setting ends the wait for a replica that may have acknowledged records.
+func (p *Plan) LimitsRecovery() bool {
+	ms, err := strconv.ParseInt(p.Cluster.Config[uncleanRecoveryKey], 10, 64)
+	return err == nil && ms < p.Phases.Heal.D().Milliseconds()
+}
+
 // ElectsUncleanly reports whether a setting lets a topic's partitions recover from the loss of their
 // last in-sync replicas without an operator.
 func (p *Plan) ElectsUncleanly(topic string) bool {
-	ms, err := strconv.ParseInt(p.Cluster.Config[uncleanRecoveryKey], 10, 64)
-	return err == nil && ms < p.Phases.Heal.D().Milliseconds() || p.Cluster.Config["empty.leader.election.enable"] == "true" ||
+	return p.LimitsRecovery() || p.Cluster.Config["empty.leader.election.enable"] == "true" ||
 		slices.ContainsFunc(p.versionsOf(topic), p.Cluster.unclean)
 }

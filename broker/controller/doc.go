@@ -87,6 +87,8 @@
 //   - an eligible replica that stopped cleanly, any two eligible replicas, or all last in-sync
 //     replicas with an eligible one or the last leader: after leader.recovery.timeout.ms.
 //
+// An eligible replica that stopped cleanly also waits for a last leader that has acknowledged records alone.
+//
 // After a quorum recovery or a restore of most voters, all replicas count as last in sync.
 //
 // # Restored, cloned and lost disks

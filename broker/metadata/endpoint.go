@@ -54,7 +54,7 @@ const (
 	// it lacks the mark AcksAlone.
 	ShortSession = "node/short-session"
 	// AcksAlone marks a broker that may have acknowledged records which no other replica has. The controller
-	// adds and removes it as the broker's heartbeats request.
+	// adds and removes it as the broker's heartbeats request, but keeps it while the broker is fenced.
 	AcksAlone = "node/acks-alone"
 	// HandsOver marks a broker that hands over such records on request, and not only when it is demoted.
 	HandsOver = "node/hands-over"

@@ -84,7 +84,7 @@ func Excuses() map[Excuse]string {
 		LeaderCrashed:      "The partition's leader crashed before its followers had copied a record with acks=1.",
 		LeaderDisk:         "The disk of the partition's leader had a fault before its followers had copied a record with acks=1.",
 		SessionExpired:     "The partition's leader was paused, or cut off from the controller, for so long that its session may have expired.",
-		StoppedUncopied:    "The partition's leader was stopped while another fault may have kept its followers from copying a record with acks=1.",
+		StoppedUncopied:    "The partition's leader was stopped while another fault may have kept its followers from copying a record with acks=1. Their own stop counts only if the partition could not wait for the leader's return.",
 		OlderLeader:        "The partition's leader ran the previous release, which does not hand over before a planned change of leader.",
 		StaticRejoin:       "A partition was added to a topic of a classic group whose static members restart, and was never processed. As in Kafka, a static leader that restarts gets no rebalance, so it can miss the partition until the next one.",
 	}

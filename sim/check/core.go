@@ -73,7 +73,7 @@ func (c *Cluster) coreExcuse(p history.Partition, outsiders []int) oracle.Excuse
 	}
 	last, _ := c.View.lastInSync(p)
 	hasCandidate := slices.ContainsFunc(line.ELR, func(id int32) bool { return !slices.Contains(outsiders, int(id)) })
-	if line.Leader < 0 && includesAny(last, outsiders) && (!hasCandidate || c.View.awaitsComparison(line, outsiders)) {
+	if line.Leader < 0 && includesAny(last, outsiders) && (!hasCandidate || c.View.awaitsComparison(line, outsiders) || c.View.awaitsTail(p, outsiders)) {
 		return oracle.AwaitsOutsider
 	}
 	return c.PermittedOutage(p)

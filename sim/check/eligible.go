@@ -23,6 +23,10 @@ type eligible struct {
 	cleanlyStopped map[string]bool
 	// crashed lists the nodes that have restarted without a clean shutdown.
 	crashed []string
+	// restarted lists those that have restarted after one.
+	restarted []string
+	// acksOne is set once a batch with acks=1 has been acknowledged.
+	acksOne bool
 }
 
 // Stopped records a clean shutdown of a node.
@@ -97,8 +101,8 @@ func includesNode(ids []int32, node string) bool {
 // down. That happens if such a node was elected from several eligible leader replicas, and failed
 // before any other replica had rejoined the ISR. In that election, replicas whose logs lack
 // committed records lose their eligibility. It also happens if the only
-// candidate's log may be incomplete (see awaitsComparison). In both cases, the node must be among the
-// partition's last in-sync replicas.
+// candidate's log may be incomplete (see awaitsComparison and awaitsTail). In all cases, the node must be
+// among the partition's last in-sync replicas.
 func (v *View) AwaitsDownNode(left []int) bool {
 	return slices.ContainsFunc(v.order, func(p history.Partition) bool { return v.awaitsDownNode(p, left) })
 }
@@ -108,7 +112,7 @@ func (v *View) awaitsDownNode(p history.Partition, left []int) bool {
 	if len(left) == 0 || now.Leader >= 0 || v.mustDoWithout(p, left) {
 		return false
 	}
-	if v.awaitsComparison(now, left) {
+	if v.awaitsComparison(now, left) || v.awaitsTail(p, left) {
 		return true
 	}
 	if len(now.ELR) != 1 || !slices.Contains(left, int(now.ELR[0])) {
@@ -133,4 +137,19 @@ func (v *View) awaitsComparison(line guest.Line, left []int) bool {
 	}
 	candidates := slices.DeleteFunc(slices.Clone(line.ELR), isLeft)
 	return len(line.ELR) == 0 || len(candidates) == 1 && slices.Contains(v.crashed, result.NodeName(int(candidates[0])))
+}
+
+// awaitsTail reports whether the last leader of a leaderless partition stays down and may have acknowledged
+// records alone, which an eligible replica that has stopped cleanly lacks.
+func (v *View) awaitsTail(p history.Partition, left []int) bool {
+	line := v.partitions[p].line
+	if !v.acksOne || !slices.ContainsFunc(v.restarted, func(node string) bool { return includesNode(line.ELR, node) }) {
+		return false
+	}
+	for epoch := line.LeaderEpoch; epoch >= 0; epoch-- {
+		if last, known := v.leaders[epochKey{p, epoch}]; known {
+			return slices.Contains(left, int(last.line.Leader))
+		}
+	}
+	return false
 }

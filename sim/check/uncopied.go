@@ -35,6 +35,7 @@ func NewUncopied(view *View) *Uncopied {
 // Acknowledged is called when a node acknowledges a batch with acks=1.
 func (u *Uncopied) Acknowledged(at clock.Time, node string, p history.Partition, offset int64) {
 	u.view.Ledger.Examined("needless-loss")
+	u.view.acksOne = true
 	u.acks[p] = append(u.acks[p], leaderAck{at, node, offset})
 }
 
@@ -103,7 +104,7 @@ func (u *Uncopied) faultOf(leader int, faults []chaos.Outcome, from, to clock.Ti
 		}
 		switch {
 		case hit && f.Kind == chaos.Stop && end >= from:
-			stopped = true
+			stopped, disturbed = true, disturbed || f.Stays
 			continue
 		case hit && f.Kind == chaos.OldVersion && end >= from:
 			return oracle.OlderLeader
@@ -118,7 +119,7 @@ func (u *Uncopied) faultOf(leader int, faults []chaos.Outcome, from, to clock.Ti
 		case u.impairsHeartbeats(o, leader, suspects):
 			silence += silenceOf(f, end.Sub(clock.Time(o.At)))
 		}
-		disturbed = disturbed || f.Kind != chaos.HandOver
+		disturbed = disturbed || f.Kind != chaos.HandOver && (f.Kind != chaos.Stop || u.view.Plan.LimitsRecovery())
 	}
 	switch {
 	case silence >= u.view.Plan.Cluster.SessionTimeout()/2: // The last heartbeat was earlier, and clocks drift.

@@ -125,7 +125,9 @@ func (v *View) checkReport(a nodeReport, text []byte) {
 	v.remember(a)
 	switch line.Event {
 	case guest.EventServing:
-		if v.processes[node] > 0 && !v.cleanlyStopped[node] {
+		if v.cleanlyStopped[node] {
+			v.restarted = append(v.restarted, node)
+		} else if v.processes[node] > 0 {
 			v.crashed = append(v.crashed, node)
 		}
 		if before, lost := v.lost[node]; lost && before == v.processes[node] {

@@ -230,4 +230,10 @@ var Bugs = []Bug{
 		Cause: "it adopted the former addresses of a recovered quorum, which no longer knew those voters",
 		Fixed: "controller: keep former addresses that the controller doesn't know",
 	},
+	{
+		Name:  "cluster-stop-loses-acks-1",
+		Seen:  "records with acks=1 are lost when all nodes are stopped in turn, and the last one starts late",
+		Cause: "the last leader had no quorum to report its stop, and an eligible follower was elected without it",
+		Fixed: "controller: wait for a last leader that has acknowledged alone",
+	},
 }

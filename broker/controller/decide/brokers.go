@@ -83,6 +83,9 @@ func (p *Plan) RegisterBroker(req *kmsg.BrokerRegistrationRequest) *kmsg.BrokerR
 		if lostDisk || old.DirectoryID == broker.DirectoryID && old.Is(metadata.ReplacedDisk) {
 			broker.Features = append(broker.Features, metadata.FeatureRange{Name: metadata.ReplacedDisk})
 		}
+		if old.Is(metadata.AcksAlone) {
+			broker.Features = append(broker.Features, metadata.FeatureRange{Name: metadata.AcksAlone})
+		}
 	}
 	resp.BrokerEpoch = broker.Epoch
 	p.add(&metadata.BrokerRecord{Broker: *broker})
@@ -236,7 +239,7 @@ func (p *Plan) Heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeat
 	}
 	offset := req.CurrentMetadataOffset
 	resp.IsCaughtUp = offset >= broker.Epoch || offset >= int64(p.base.Version)
-	broker = p.markAcksAlone(broker, hasTag(&req.UnknownTags, AcksAloneTag))
+	broker = p.markAcksAlone(broker, hasTag(&req.UnknownTags, AcksAloneTag) || broker.Fenced && broker.Is(metadata.AcksAlone))
 	p.cordon(broker, len(req.CordonedLogDirs) > 0)
 	switch {
 	case req.WantShutdown && (broker.Fenced || broker.ShuttingDown):

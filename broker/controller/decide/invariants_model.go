@@ -53,7 +53,9 @@ type partitionModel struct {
 	logs                          map[int32]*ReplicaLog
 	registered, unverified, ahead nodeSet
 	stale                         nodeSet
-	timeout, uncleanTimeout       time.Duration
+	// leased lists the fenced replicas that have acknowledged records alone.
+	leased                  nodeSet
+	timeout, uncleanTimeout time.Duration
 }
 
 // leaderSource is the reason why a replica may lead. It determines what happens to the ELR.
@@ -107,6 +109,7 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 	}
 	m.setELR(m.replicas.where(nodeSet(slices.Concat(old.ISR, old.ELR, c.leftInBatch)).has).minus(m.isr).minus(c.lostData))
 
+	m.leased = m.registered.where(func(node int32) bool { return image.Brokers[node].Fenced && image.Brokers[node].Is(metadata.AcksAlone) })
 	active := nodeSet(old.Replicas).where(image.Active)
 	m.unverified = active.where(func(node int32) bool { return image.Brokers[node].Is(metadata.UnverifiedLogs) })
 	if len(m.isr) == 0 && p.settings.Logs != nil {
@@ -230,7 +233,9 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	}
 	switch last := m.old.LastKnownLeader; {
 	case len(eligible.minus(m.unverified)) > 0:
-		if candidate := m.newest(eligible.minus(m.unverified)); !waits(candidate, m.requested, m.timeout) {
+		candidate := m.newest(eligible.minus(m.unverified))
+		mayLackTail := m.leased.has(last) && !m.unclean && m.logs[candidate].Age < m.uncleanTimeout
+		if !mayLackTail && !waits(candidate, m.requested, m.timeout) {
 			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
 		}
 	case len(eligible) > 0:

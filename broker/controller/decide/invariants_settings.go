@@ -35,6 +35,9 @@ func (e effect) nodeAsRequested(req *kmsg.BrokerRegistrationRequest, resp *kmsg.
 		controller = controller || l.Name == ControllerListener && net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))) == next.ControllerAddress
 	}
 	features := next.Features
+	if old != nil && old.Is(metadata.AcksAlone) {
+		features = withoutLease(next)
+	}
 	if n := len(req.Features); old != nil && len(features) == n+1 && features[n].Name == metadata.ReplacedDisk {
 		features = features[:n]
 	}

@@ -14,6 +14,8 @@ import (
 // metadata.AcksAlone. It is not fenced early, and is replaced only once it has handed over: it stops
 // acknowledging alone, and reports which followers have its tails. That applies to a demotion, a preferred
 // election and a reassignment. A node that stops starts the handover itself.
+//
+// A fenced node keeps the mark, also across a restart, because elections may wait for its tails (see awaitsTail).
 
 // AcksAloneTag is an empty tagged field of BrokerHeartbeat. In a request, it requests or keeps the lease.
 // In a response, it requests a handover.

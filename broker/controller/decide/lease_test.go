@@ -2,12 +2,14 @@ package decide
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"odradek/broker/config"
 	"odradek/broker/metadata"
 	"odradek/broker/protocol/health"
+	"odradek/broker/protocol/logreport"
 )
 
 // claim sends a node's heartbeat, which requests the lease or gives it up.
@@ -147,5 +149,53 @@ func TestStoppingLeaderIsReplacedByAFollowerThatHasItsTail(t *testing.T) {
 		if got := w.image.Topic("t").Partition(0); got.Leader != want {
 			t.Errorf("copied by %v: got %s, want leader %d", copiedBy, describe(got), want)
 		}
+	}
+}
+
+func TestStoppedFollowerWaitsForALastLeaderWithALease(t *testing.T) {
+	start := func(o *outage, node int32, end int64) {
+		o.logs[node] = &ReplicaLog{Report: logreport.Report{PartitionEpoch: -1, EndOffset: end, Epochs: []logreport.Epoch{{}}}, Age: time.Hour}
+		o.decide(o.t, func(p *Plan) { p.RegisterBroker(o.registration(node, clean)) })
+		req := o.heartbeat(node)
+		req.WantFence = true
+		o.decide(o.t, func(p *Plan) { p.Heartbeat(req) })
+	}
+	unfence := func(o *outage, node int32) { o.decide(o.t, func(p *Plan) { p.Heartbeat(o.heartbeat(node)) }) }
+	for name, test := range map[string]struct {
+		noLease bool
+		then    func(o *outage)
+		want    int32
+	}{
+		"the leader is absent":   {then: func(*outage) {}, want: metadata.NoLeader},
+		"the leader is starting": {then: func(o *outage) { start(o, 1, 8) }, want: metadata.NoLeader},
+		"the leader has returned": {want: 1, then: func(o *outage) {
+			start(o, 1, 8)
+			o.report()
+			unfence(o, 1)
+		}},
+		"the leader has a new disk": {then: func(o *outage) { o.restart(newDisk, 1) }, want: 2},
+		"the leader had no lease":   {noLease: true, then: func(*outage) {}, want: 2},
+		"the follower kept running": {then: func(o *outage) { o.logs[2].Current = true }, want: 2},
+		"the wait has a limit":      {then: func(o *outage) { o.settings.UncleanRecoveryTimeout = time.Minute }, want: 2},
+		"the operator gives up": {want: 2, then: func(o *outage) {
+			o.report()
+			o.decide(o.t, func(p *Plan) { p.ElectLeaders(&kmsg.ElectLeadersRequest{ElectionType: electionUnclean}) })
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := newOutage(t, "2")
+			if req := o.heartbeat(1); !test.noLease {
+				req.UnknownTags.Set(AcksAloneTag, nil)
+				o.decide(t, func(p *Plan) { p.Heartbeat(req) })
+			}
+			o.fence(2, 1)
+			start(o, 2, 5)
+			unfence(o, 2)
+			test.then(o)
+			o.report()
+			if p := o.topic().Partition(0); p.Leader != test.want {
+				t.Errorf("the partition is %s, want leader %d", describe(p), test.want)
+			}
+		})
 	}
 }

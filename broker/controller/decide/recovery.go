@@ -38,6 +38,9 @@ import (
 // A candidate that is not in the ELR also waits if another log conflicts with it. An unclean
 // election then chooses that log.
 //
+// An ELR member has no record that was acknowledged with acks=1 after it had left the ISR. So if it stopped
+// cleanly, it waits for a last leader that had a lease (see awaitsTail), as it would without an ELR.
+//
 // Elections from the ISR, as in every failover of a running cluster, need no reports: a process
 // that restarts leaves the ISR when it registers.
 
@@ -65,6 +68,8 @@ type recovery struct {
 	ahead []int32
 	// emptied lists the replicas whose volumes were replaced, and that have not caught up since.
 	emptied []int32
+	// absentTail is set if the last leader had a lease, and has not returned.
+	absentTail bool
 	// electsEmpty permits an election if all replicas are in emptied.
 	electsEmpty bool
 	// timeout and uncleanTimeout limit the wait for missing log reports (see waitLimit).
@@ -91,6 +96,9 @@ func (p *Plan) recovery(topicID metadata.UUID, index int32, partition *metadata.
 	r := &recovery{logs: map[int32]*ReplicaLog{}, timeout: p.settings.RecoveryTimeout, uncleanTimeout: p.settings.UncleanRecoveryTimeout}
 	r.electsEmpty = p.settings.EmptyLeaderElection
 	r.stale = p.Image().StaleReplicas(topicID, index, partition.PartitionEpoch)
+	if last := p.Image().Brokers[partition.LastKnownLeader]; last != nil {
+		r.absentTail = last.Is(metadata.AcksAlone) && last.Fenced
+	}
 	for _, node := range partition.Replicas {
 		if p.Image().Brokers[node] != nil {
 			r.registered = append(r.registered, node)
@@ -154,7 +162,8 @@ func (c *partitionChange) recover(r *recovery, lastKnown int32) (leader int32, u
 		}
 	}
 	if lacks(reported, awaited) && age < timeout ||
-		c.awaitsVolume(r, leader, eligible, reported) && age < min(timeout, r.uncleanTimeout) {
+		c.awaitsVolume(r, leader, eligible, reported) && age < min(timeout, r.uncleanTimeout) ||
+		c.awaitsTail(r, leader) && age < r.uncleanTimeout {
 		return metadata.NoLeader, false
 	}
 	if unclean && leader == lastKnown {
@@ -252,6 +261,12 @@ func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, r
 	}
 	others := without(without(reported, r.stale), []int32{candidate})
 	return c.election != electUnclean && c.mayBeIncomplete(r, candidate, eligible) && overlaps(others, r.emptied) && !overlaps(others, eligible)
+}
+
+// awaitsTail reports whether electing the candidate may lose records with acks=1, although no node is known to
+// have failed. A leader that stops without a quorum can't report that, and so looks like one that has crashed.
+func (c *partitionChange) awaitsTail(r *recovery, candidate int32) bool {
+	return r.absentTail && c.election != electUnclean && !slices.Contains(r.unverified, candidate)
 }
 
 // waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR
