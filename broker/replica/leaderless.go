@@ -86,7 +86,7 @@ func (r *logReporter) refresh() {
 	report := &logreport.Report{
 		TopicID: r.topicID, Partition: r.index, LeaderEpoch: reg.LeaderEpoch, PartitionEpoch: reg.PartitionEpoch,
 		StartOffset: start, HighWatermark: r.highWatermark, EndOffset: end, LatestEpoch: latest,
-		Current: r.wasInSync, Partial: r.mayLackRecords(), UnknownHistory: r.unknownHistory, Substitute: r.substitute,
+		Current: r.wasInSync, Restarted: r.expected, Partial: r.mayLackRecords(), UnknownHistory: r.unknownHistory, Substitute: r.substitute,
 		Repairable: r.partialLog() && !r.hasUnknownSegment() && !r.log.MayLackTombstones(),
 	}
 	for next := end; next > start && next >= r.highWatermark && len(report.Epochs) < logreport.EpochsMax; {

@@ -234,7 +234,7 @@ func (m *partitionModel) electableByLogs() (nodeSet, leaderSource) {
 	switch last := m.old.LastKnownLeader; {
 	case len(eligible.minus(m.unverified)) > 0:
 		candidate := m.newest(eligible.minus(m.unverified))
-		mayLackTail := m.leased.has(last) && !m.unclean && m.logs[candidate].Age < m.uncleanTimeout
+		mayLackTail := m.leased.has(last) && m.logs[candidate].Restarted && !m.unclean && m.logs[candidate].Age < m.uncleanTimeout
 		if !mayLackTail && !waits(candidate, m.requested, m.timeout) {
 			return m.bestLogs(candidate, m.rivals(candidate, reported)), fromComparedELR
 		}

@@ -154,7 +154,7 @@ func TestStoppingLeaderIsReplacedByAFollowerThatHasItsTail(t *testing.T) {
 
 func TestStoppedFollowerWaitsForALastLeaderWithALease(t *testing.T) {
 	start := func(o *outage, node int32, end int64) {
-		o.logs[node] = &ReplicaLog{Report: logreport.Report{PartitionEpoch: -1, EndOffset: end, Epochs: []logreport.Epoch{{}}}, Age: time.Hour}
+		o.logs[node] = &ReplicaLog{Report: logreport.Report{PartitionEpoch: -1, Restarted: true, EndOffset: end, Epochs: []logreport.Epoch{{}}}, Age: time.Hour}
 		o.decide(o.t, func(p *Plan) { p.RegisterBroker(o.registration(node, clean)) })
 		req := o.heartbeat(node)
 		req.WantFence = true
@@ -176,6 +176,7 @@ func TestStoppedFollowerWaitsForALastLeaderWithALease(t *testing.T) {
 		"the leader has a new disk": {then: func(o *outage) { o.restart(newDisk, 1) }, want: 2},
 		"the leader had no lease":   {noLease: true, then: func(*outage) {}, want: 2},
 		"the follower kept running": {then: func(o *outage) { o.logs[2].Current = true }, want: 2},
+		"the topic was restored":    {then: func(o *outage) { o.logs[2].Restarted = false }, want: 2},
 		"the wait has a limit":      {then: func(o *outage) { o.settings.UncleanRecoveryTimeout = time.Minute }, want: 2},
 		"the operator gives up": {want: 2, then: func(o *outage) {
 			o.report()

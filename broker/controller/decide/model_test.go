@@ -141,7 +141,7 @@ func drawReplicaLog(t *rapid.T, p *metadata.Partition) *ReplicaLog {
 		LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, EndOffset: rapid.Int64Range(0, 4).Draw(t, "end"),
 		Current: rapid.IntRange(0, 4).Draw(t, "current") == 4, Partial: rapid.IntRange(0, 6).Draw(t, "partial") == 6,
 		Repairable: rapid.Bool().Draw(t, "repairable"), UnknownHistory: rapid.IntRange(0, 3).Draw(t, "unknown") == 3,
-		Substitute: rapid.IntRange(0, 3).Draw(t, "substitute") == 3,
+		Substitute: rapid.IntRange(0, 3).Draw(t, "substitute") == 3, Restarted: rapid.Bool().Draw(t, "restarted"),
 	}
 	r.HighWatermark = rapid.Int64Range(0, r.EndOffset).Draw(t, "highWatermark")
 	r.LatestEpoch = rapid.SampledFrom([]int32{0, 1, 2, p.LeaderEpoch + 5}).Draw(t, "epoch")

@@ -266,7 +266,7 @@ func (c *partitionChange) awaitsVolume(r *recovery, candidate int32, eligible, r
 // awaitsTail reports whether electing the candidate may lose records with acks=1, although no node is known to
 // have failed. A leader that stops without a quorum can't report that, and so looks like one that has crashed.
 func (c *partitionChange) awaitsTail(r *recovery, candidate int32) bool {
-	return r.absentTail && c.election != electUnclean && !slices.Contains(r.unverified, candidate)
+	return r.absentTail && c.election != electUnclean && r.logs[candidate].Restarted && !slices.Contains(r.unverified, candidate)
 }
 
 // waitLimit returns how long a candidate waits for missing log reports. eligible lists the ELR

@@ -46,6 +46,8 @@ type Report struct {
 	// Substitute is set if the log has not caught up since it was created in place of one whose volume may
 	// just not be mounted.
 	Substitute bool
+	// Restarted is set if the node had the replica before its process started. Release 0.8.0 does not send it.
+	Restarted bool
 }
 
 // Epoch is a leader epoch and the offset of its first record.
@@ -180,7 +182,7 @@ func Attach(req *kmsg.BrokerHeartbeatRequest, reports []Report) {
 		for _, e := range r.Epochs {
 			entry = kbin.AppendInt64(kbin.AppendInt32(entry, e.Epoch), e.StartOffset)
 		}
-		for _, flag := range [...]bool{r.Repairable, r.UnknownHistory, r.Substitute} {
+		for _, flag := range [...]bool{r.Repairable, r.UnknownHistory, r.Substitute, r.Restarted} {
 			entry = kbin.AppendBool(entry, flag)
 		}
 		content = kbin.AppendCompactBytes(content, entry)
@@ -209,6 +211,7 @@ func Attached(req *kmsg.BrokerHeartbeatRequest) (reports []Report) {
 			r.Epochs = append(r.Epochs, Epoch{entry.Int32(), entry.Int64()})
 		}
 		r.Repairable, r.UnknownHistory, r.Substitute = entry.Bool(), entry.Bool(), entry.Bool()
+		r.Restarted = len(entry.Src) > 0 && entry.Bool()
 		if !entry.Ok() {
 			break
 		}

@@ -64,7 +64,7 @@ func TestSupersedes(t *testing.T) {
 }
 
 func FuzzAttached(f *testing.F) {
-	reports := []Report{logOf(1, 1, 1, 4), {TopicID: [16]byte{1}, Partition: 2, LeaderEpoch: 3, PartitionEpoch: 4, LatestEpoch: -1, Current: true, Repairable: true, Substitute: true}}
+	reports := []Report{logOf(1, 1, 1, 4), {TopicID: [16]byte{1}, Partition: 2, LeaderEpoch: 3, PartitionEpoch: 4, LatestEpoch: -1, Current: true, Repairable: true, Substitute: true, Restarted: true}}
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	Attach(req, reports)
 	if got := Attached(req); !reflect.DeepEqual(got, reports) {
