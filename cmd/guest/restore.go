@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -28,10 +29,18 @@ import (
 // operatorPause is how long an operator waits before repeating a command that has failed.
 const operatorPause = 500 * time.Millisecond
 
+// commandDialTimeout is franz-go's default, which a custom dialer replaces.
+const commandDialTimeout = 10 * time.Second
+
 // repeatCommand runs a command with a client of the process's cluster until it succeeds, or ctx is
 // done.
 func repeatCommand(ctx context.Context, p *workload.Process, command func(*kgo.Client) error) error {
-	client, err := kgo.NewClient(append(p.Options, kgo.SeedBrokers(p.Seeds...), kgo.Dialer(p.Dial), kgo.DisableClientMetrics())...)
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, commandDialTimeout)
+		defer cancel()
+		return p.Dial(ctx, network, address)
+	}
+	client, err := kgo.NewClient(append(p.Options, kgo.SeedBrokers(p.Seeds...), kgo.Dialer(dial), kgo.DisableClientMetrics())...)
 	if err != nil {
 		return err
 	}
