@@ -50,14 +50,31 @@ func (f *failedWrites) load(m *Manager) {
 	if err != nil {
 		m.cfg.Logger.Warn("list of failed writes unusable", "file", f.path(), "error", err)
 	}
+	f.byTopic = decodeFailedWrites(entries)
+}
+
+// decodeFailedWrites groups the file's entries by topic. It omits malformed ones.
+func decodeFailedWrites(entries map[partitionName]int64) map[metadata.UUID][]changes.FailedWrite {
+	byTopic := map[metadata.UUID][]changes.FailedWrite{}
 	for name, last := range entries {
 		w := changes.FailedWrite{Partition: name.index, LastOffset: last}
 		topic, rest, _ := strings.Cut(strings.TrimPrefix(name.topic, "#"), "/")
 		id, idErr := metadata.ParseID(topic)
 		if _, err := fmt.Sscanf(rest, "%d/%d", &w.LeaderEpoch, &w.FirstOffset); err == nil && idErr == nil {
-			f.byTopic[id] = append(f.byTopic[id], w)
+			byTopic[id] = append(byTopic[id], w)
 		}
 	}
+	return byTopic
+}
+
+func encodeFailedWrites(byTopic map[metadata.UUID][]changes.FailedWrite) map[partitionName]int64 {
+	entries := map[partitionName]int64{}
+	for id, writes := range byTopic {
+		for _, w := range writes {
+			entries[partitionName{fmt.Sprintf("#%s/%d/%d", metadata.FormatID(id), w.LeaderEpoch, w.FirstOffset), w.Partition}] = w.LastOffset
+		}
+	}
+	return entries
 }
 
 // add must be called before a retired replica fails its waiting appends. p.mu is held.
@@ -104,11 +121,7 @@ func (f *failedWrites) write() {
 	f.mu.Lock()
 	dirty, entries := f.dirty, map[partitionName]int64{}
 	if f.dirty = false; dirty {
-		for id, writes := range f.byTopic {
-			for _, w := range writes {
-				entries[partitionName{fmt.Sprintf("#%s/%d/%d", metadata.FormatID(id), w.LeaderEpoch, w.FirstOffset), w.Partition}] = w.LastOffset
-			}
-		}
+		entries = encodeFailedWrites(f.byTopic)
 	}
 	f.mu.Unlock()
 	var err error
