@@ -14,6 +14,8 @@ type Result struct {
 	Consume  Part      `json:"consume"`
 	// RateMissed is set if the producers stayed more than 2 % below the workload's rate.
 	RateMissed bool `json:"rate_missed,omitempty"`
+	// Disconnected is set if a broker closed a connection after the producers had started.
+	Disconnected bool `json:"disconnected,omitempty"`
 	// Expired counts the records that were deleted because of the workload's retention settings.
 	Expired int64 `json:"expired,omitempty"`
 	// Broker is the brokers' usage over the whole run.

@@ -257,6 +257,7 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	defer func() { stop() }()
 	err := r.produce(ctx, func() (err error) {
 		r.started = time.Now()
+		r.wire.disconnected.Store(false)
 		if r.phases != nil {
 			r.phases.began = r.started
 		}
@@ -313,6 +314,7 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 	broker, err := usagesOf(r.PIDs)
 	result.Broker = sum(broker).since(sum(produce.broker))
 	stop()
+	result.Disconnected = r.wire.disconnected.Load()
 	result.latencies(r.produced, r.consumed)
 	if r.phases != nil {
 		result.Phases, result.Faults = r.phases.result(r.started)

@@ -2,8 +2,11 @@ package bench
 
 import (
 	"context"
+	"errors"
+	"io"
 	"net"
 	"sync/atomic"
+	"syscall"
 )
 
 // Wire is the client's network traffic in bytes, including protocol overhead.
@@ -15,6 +18,8 @@ type Wire struct {
 // wire counts the traffic of the connections that it dials. A nil wire reports no traffic.
 type wire struct {
 	sent, received atomic.Int64
+	// disconnected is set when the other side closes a connection.
+	disconnected atomic.Bool
 	// via and viaAuthenticated are Options.Dial and Options.DialAuthenticated.
 	via, viaAuthenticated func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -57,6 +62,9 @@ type countedConn struct {
 func (c *countedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	c.wire.received.Add(int64(n))
+	if err == io.EOF || errors.Is(err, syscall.ECONNRESET) {
+		c.wire.disconnected.Store(true)
+	}
 	return n, err
 }
 

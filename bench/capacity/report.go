@@ -63,13 +63,14 @@ const (
 	BySharedMachine Limit = "shared-machine" // the brokers and the generator saturated one machine
 	ByGenerator     Limit = "generator"
 	ByOtherPrograms Limit = "other-programs" // on the generator's machine
+	ByOutage        Limit = "outage"         // a broker closed connections during the failed step
 	BySize          Limit = "size"           // Plan.MaxGiB
 	ByUnknown       Limit = "unknown"        // the system does not report the generator's CPU time
 )
 
 // outsideLimits names the limits that keep a rate from being the cluster's.
 var outsideLimits = map[Limit]string{
-	ByGenerator: "the load generator", ByOtherPrograms: "other programs on the generator's machine", BySize: "the cap on a topic's size",
+	ByGenerator: "the load generator", ByOtherPrograms: "other programs on the generator's machine", BySize: "the cap on a topic's size", ByOutage: "lost connections",
 }
 
 // A Ratio is the first cluster's rate divided by that of another.
@@ -114,6 +115,8 @@ func (r *Report) Limit(t *Trial) Limit {
 	switch failed := t.Failed; {
 	case failed.Rate == 0:
 		return BySize
+	case failed.Disconnected:
+		return ByOutage
 	case failed.Busy == 0 && failed.GeneratorCores == 0:
 		return ByUnknown
 	case failed.Bottleneck == "client":

@@ -33,6 +33,7 @@ type Step struct {
 	Achieved     float64 `json:"achieved_per_s"`
 	MiBPerSecond float64 `json:"achieved_mib_per_s"`
 	RateMissed   bool    `json:"rate_missed,omitempty"`
+	Disconnected bool    `json:"disconnected,omitempty"`
 	// Latency is what a limit applies to. It ends at a concurrent consumer, or without one at the
 	// acknowledgement, like Acknowledged.
 	Latency      bench.Percentiles `json:"latency_ms"`
@@ -48,7 +49,7 @@ type Step struct {
 // Step returns the step that a run of the probe has measured.
 func (p Probe) Step(r *bench.Result) Step {
 	s := Step{
-		Probe: p, Achieved: r.Produce.PerSecond(), MiBPerSecond: r.Produce.MiBPerSecond(), RateMissed: r.RateMissed,
+		Probe: p, Achieved: r.Produce.PerSecond(), MiBPerSecond: r.Produce.MiBPerSecond(), RateMissed: r.RateMissed, Disconnected: r.Disconnected,
 		Latency: r.ProduceMs, Acknowledged: r.ProduceMs, Busy: r.Produce.Busy, Bottleneck: r.Produce.Bottleneck(), Replicas: r.Replicas,
 	}
 	if r.Produce.Seconds > 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -75,6 +76,7 @@ func TestRatioNeedsTheWholeMethod(t *testing.T) {
 		"the cap on a topic's size limited fast":     {plan: func(p *capacity.Plan) { p.MaxGiB = 0.7 }},
 		"the runs differ in replication_factor":      {result: func(name string, r *bench.Result) { r.Replicas = len(name) + int(name[0])%2 }},
 		"the load generator limited slow":            {result: func(_ string, r *bench.Result) { r.Produce.Client = 2 * r.Produce.Seconds }},
+		"lost connections limited slow":              {result: func(_ string, r *bench.Result) { r.Disconnected = r.RateMissed }},
 		"other programs":                             {result: func(_ string, r *bench.Result) { r.Produce.Busy = 1 }},
 		"slow sustains none of the rates":            {result: func(_ string, r *bench.Result) { r.EndToEndMs.P99 = 51 }},
 		"the rounds of fast differ": {result: func(name string, r *bench.Result) {
@@ -158,6 +160,9 @@ func TestStudyResumesInEveryStage(t *testing.T) {
 				turns = append(turns, fmt.Sprint(trial.Cluster, trial.Round))
 			}
 		}
+		if resumed := second.Trials[0].Run != second.Trials[len(second.Trials)-1].Run; resumed != strings.Contains(html(t, second.Report), "resumed") {
+			t.Errorf("after step %d of %d: the page does not report that resumed is %t", stop, all, resumed)
+		}
 		// It may repeat the warm-ups and one round.
 		if second.Answer != want || steps > all+26 || !slices.Equal(turns, []string{"slow1", "fast1", "slow2", "fast2"}) {
 			t.Errorf("after step %d of %d: got %q from %d steps and the turns %v, want %q", stop, all, second.Answer, steps, turns, want)
@@ -199,4 +204,16 @@ func TestStudyFindsTheDelayAndLimitOfABroker(t *testing.T) {
 			t.Error("the report has the content of a record")
 		}
 	})
+}
+
+func TestStepRecordsThatABrokerClosedAConnection(t *testing.T) {
+	c := brokertest.Start(t)
+	for _, hangsUp := range []bool{false, true} {
+		var requests atomic.Int32
+		c.Inject(brokertest.Fault{Key: kmsg.Produce, HangUp: true, Match: func(kmsg.Request) bool { return hangsUp && requests.Add(1) == 2 }})
+		result, err := bench.Workload{RecordBytes: 100, BatchBytes: 512, Records: 20}.Run(t.Context(), bench.Options{BootstrapServers: c.Bootstrap()})
+		if testutil.Must(t, err); (capacity.Probe{}).Step(result).Disconnected != hangsUp {
+			t.Errorf("got Disconnected = %t, want %t", result.Disconnected, hangsUp)
+		}
+	}
 }

@@ -79,7 +79,10 @@ func (r *Report) explanation(t *Trial) string {
 		return fmt.Sprintf("No rate failed, so the load generator was not the limit: a higher one would write more than %g GiB in a step. Raise --max-gib to find the cluster's limit.", r.Plan.MaxGiB)
 	}
 	text := fmt.Sprintf("The search ended below a failed step of %v. ", t.Failed)
-	if limit == ByUnknown {
+	switch limit {
+	case ByOutage:
+		return text + "A broker closed connections during that step, as in a crash or a restart. Check the brokers' logs, and measure again."
+	case ByUnknown:
 		return text + "It is unknown whether the load generator was the limit, because this system does not report its CPU time."
 	}
 	return text + map[Limit]string{
@@ -151,6 +154,9 @@ func (r *Report) method() []string {
 	if len(p.Clusters) > 1 {
 		rounds += fmt.Sprintf(" The clusters took turns. A ratio needs several rounds within a factor of %d, settled warm-ups, the same workload, acks and number of replicas, and searches that the clusters themselves ended. "+
 			"Their hardware, security and configuration may still differ.", spreadMax)
+	}
+	if slices.ContainsFunc(r.Trials, func(t *Trial) bool { return t.Run != r.Trials[0].Run }) {
+		rounds += " The measurement was interrupted, and resumed after new warm-ups."
 	}
 	if r.Sample != nil {
 		method = append(method, "The producers repeat the sample's keys, values and headers unchanged. Consumers take the time from a record's timestamp, so their latencies are accurate to half a millisecond.")
