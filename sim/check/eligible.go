@@ -101,8 +101,8 @@ func includesNode(ids []int32, node string) bool {
 // down. That happens if such a node was elected from several eligible leader replicas, and failed
 // before any other replica had rejoined the ISR. In that election, replicas whose logs lack
 // committed records lose their eligibility. It also happens if the only
-// candidate's log may be incomplete (see awaitsComparison and awaitsTail). In all cases, the node must be
-// among the partition's last in-sync replicas.
+// candidate's log may be incomplete (see awaitsComparison), or lack records with acks=1 (see awaitsTail).
+// In all cases, the node must be among the partition's last in-sync replicas.
 func (v *View) AwaitsDownNode(left []int) bool {
 	return slices.ContainsFunc(v.order, func(p history.Partition) bool { return v.awaitsDownNode(p, left) })
 }

@@ -236,4 +236,10 @@ var Bugs = []Bug{
 		Cause: "the last leader had no quorum to report its stop, and an eligible follower was elected without it",
 		Fixed: "controller: wait for a last leader that has acknowledged alone",
 	},
+	{
+		Name:  "fenced-follower-counts-as-last-leader",
+		Seen:  "records with acks=1 are lost when the controllers are stopped and started before the brokers",
+		Cause: "all sessions expired in one batch, which passed the leadership on to a node that was down, and then waited for that node",
+		Fixed: "controller: keep the last leader when its followers leave with it",
+	},
 }

@@ -361,6 +361,9 @@ func (p *Plan) leave(id int32, how departure) {
 			left := p.leftISR[key]
 			if slices.Contains(partition.ISR, id) {
 				c.leftInBatch, left = left, append(left, id)
+				if before := p.base.TopicByID(topic.ID).Partition(key.Index); before != nil && slices.Contains(c.leftInBatch, before.Leader) {
+					c.lastLeader = before.Leader
+				}
 				leader := p.Image().Brokers[partition.Leader]
 				c.endsEpoch = leader != nil && leader.Is(metadata.RedirectsReads)
 			}

@@ -37,6 +37,7 @@ func (s nodeSet) equals(other nodeSet) bool { return len(s) == len(other) && len
 // The model shares no logic with partitionChange, and reads only that type's input fields.
 type partitionModel struct {
 	old                        *metadata.Partition
+	leader                     int32 // see partitionChange.lastLeader
 	replicas, adding, removing nodeSet
 	isr, elr                   nodeSet
 	lostDisk, resting          nodeSet
@@ -82,7 +83,7 @@ func (p *Plan) newModel(topic *metadata.Topic, index int32, c *partitionChange, 
 	image, old := p.Image(), c.old
 	impaired := func(node int32) bool { return p.settings.Full != nil && p.settings.Full(node, topic.ID, index) }
 	m := &partitionModel{
-		old: old, replicas: c.replicas, adding: c.adding, removing: c.removing, isr: c.targetISR, lostDisk: c.lostDisk,
+		old: old, leader: c.lastLeader, replicas: c.replicas, adding: c.adding, removing: c.removing, isr: c.targetISR, lostDisk: c.lostDisk,
 		resting:    inMaintenance(image).minus(nodeSet{old.Leader}),
 		minISR:     int(settings.MinInsyncReplicas),
 		hasELR:     image.Features[metadata.EligibleLeaderReplicas] > 0,
@@ -156,7 +157,7 @@ func (m *partitionModel) completeReassignment() {
 // lastLeader returns a set with the partition's most recent leader. The set is empty if that node
 // is no longer a replica or has lost its disk.
 func (m *partitionModel) lastLeader() nodeSet {
-	return nodeSet{m.old.Leader, m.old.LastKnownLeader}.where(m.replicas.has).minus(m.lostDisk)
+	return nodeSet{m.leader, m.old.LastKnownLeader}.where(m.replicas.has).minus(m.lostDisk)
 }
 
 // electable returns the replicas that may lead. If there are none, the partition has no leader.
@@ -376,7 +377,7 @@ func (m *partitionModel) defect(next *metadata.Partition) string {
 		m.completeReassignment()
 	}
 	lastKnown := metadata.NoLeader
-	if last := m.lastLeader(); source == noSource && len(last) > 0 && (len(m.isr) == 0 || last[0] != m.old.Leader) {
+	if last := m.lastLeader(); source == noSource && len(last) > 0 && (len(m.isr) == 0 || last[0] != m.leader) {
 		lastKnown = last[0]
 	}
 	switch {

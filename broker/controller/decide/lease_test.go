@@ -200,3 +200,14 @@ func TestStoppedFollowerWaitsForALastLeaderWithALease(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaderThatIsFencedWithItsFollowersStaysTheLastLeader(t *testing.T) {
+	o := newOutage(t, "2")
+	o.decide(t, func(p *Plan) {
+		p.Fence(1)
+		p.Fence(2)
+	})
+	if p := o.topic().Partition(0); p.LastKnownLeader != 1 {
+		t.Errorf("the partition is %s, want the last leader 1", describe(p))
+	}
+}

@@ -80,6 +80,9 @@ type partitionChange struct {
 	// records. A batch is atomic, so nothing was committed without them, and they may join the ELR.
 	// After a crash of the whole cluster, any two members of the ISR can then elect a leader.
 	leftInBatch []int32
+	// lastLeader is the current leader, unless the one from before this batch is in leftInBatch. Its
+	// successors in the batch have never led, and so may lack records that it has acknowledged alone.
+	lastLeader int32
 	// lostData lists the nodes that may have lost records. They leave the ELR.
 	lostData []int32
 	// lostDisk lists the nodes that have lost all records. Such a node can't be the last known
@@ -155,8 +158,8 @@ func (c *partitionChange) build() (metadata.Partition, bool) {
 	switch {
 	case leader != metadata.NoLeader:
 		next.LastKnownLeader = metadata.NoLeader
-	case len(next.ISR) == 0 && slices.Contains(c.replicas, c.old.Leader) && !slices.Contains(c.lostDisk, c.old.Leader):
-		next.LastKnownLeader = c.old.Leader
+	case len(next.ISR) == 0 && slices.Contains(c.replicas, c.lastLeader) && !slices.Contains(c.lostDisk, c.lastLeader):
+		next.LastKnownLeader = c.lastLeader
 	}
 	if leader != c.old.Leader || c.endsEpoch && leader != metadata.NoLeader || lacks(c.replicas, c.old.Replicas) {
 		next.LeaderEpoch++
@@ -310,6 +313,7 @@ func (p *Plan) change(topic *metadata.Topic, partition *metadata.Partition) *par
 	settings := p.topicConfig(topic.Name)
 	c := &partitionChange{
 		old:        partition,
+		lastLeader: partition.Leader,
 		minISR:     int(settings.MinInsyncReplicas),
 		noELR:      p.Image().FeatureLevel(metadata.EligibleLeaderReplicas) == 0,
 		acceptable: p.Image().Active,
