@@ -98,7 +98,7 @@ func (v *validity) onResponse(e *requests.Exchange, resp kmsg.Response) {
 		return
 	}
 	delete(v.pending, e)
-	v.protocols.onResponse(v.coordinatorOf(e), req, resp)
+	v.protocols.onResponse(v.coordinatorOf(e), e, req, resp)
 	body := reflect.ValueOf(resp).Elem()
 	if code := v.forbiddenCode(kmsg.Key(e.Key), body); code != 0 && !v.mayReject(e, req, code) {
 		v.reportOnce("valid-rejected", e, fmt.Sprint(kerr.ErrorForCode(code)))
