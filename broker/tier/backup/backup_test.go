@@ -57,7 +57,7 @@ func TestGoldenBackup(t *testing.T) {
 		t.Errorf("Decode of a changed backup = %v, want ErrCorrupt", err)
 	}
 	// A newer backup must not be skipped like a corrupt one.
-	if _, err := Decode(bytes.Replace(stored, []byte("backup 1"), []byte("backup 2"), 1)); err == nil || format.IsDamage(err) {
+	if _, err := Decode(bytes.Replace(stored, []byte("backup 1 "), []byte("backup 2 0 "), 1)); err == nil || format.IsDamage(err) {
 		t.Errorf("Decode of version 2 = %v, want an error that is not damage", err)
 	}
 }

@@ -19,7 +19,8 @@
 //	odradek KIND VERSION CHECKSUM\n
 //
 // CHECKSUM is the CRC-32C of the JSON in eight hexadecimal digits. Readers ignore unknown fields,
-// and reject unknown versions.
+// and reject unknown versions. A later version must compute its checksum differently, because another
+// VERSION with this checksum counts as damage.
 //
 // KIND is the suffix, and VERSION is 1. Times are Unix milliseconds, binary values are base64, and
 // next and end are exclusive. Fields marked with ? may be absent.

@@ -54,10 +54,11 @@ func documentHeader(kind string, body []byte) string {
 func DecodeDocument(kind string, content []byte, value any) error {
 	header, body, _ := bytes.Cut(content, []byte("\n"))
 	var version int
-	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, new(uint32)); err != nil {
+	var checksum uint32
+	if _, err := fmt.Sscanf(string(header[:min(len(header), 64)]), "odradek "+kind+" %d %x", &version, &checksum); err != nil {
 		return fmt.Errorf("%w: it does not start with the header of a %s", ErrCorrupt, kind)
 	}
-	if version != documentVersion {
+	if version != documentVersion && checksum != crc32.Checksum(body, castagnoli) { // otherwise the version is damaged
 		return fmt.Errorf("the %s has format version %d, but this release reads only version %d", kind, version, documentVersion)
 	}
 	if string(header) != documentHeader(kind, body) {

@@ -141,9 +141,10 @@ func TestDocumentHeader(t *testing.T) {
 		t.Fatalf("got %q, want a header and %s", content, body)
 	}
 	for change, want := range map[[2]string]string{
-		{"index 1", "index 2"}: "format version 2",
-		{"index", "page"}:      "does not start with the header",
-		{"70", "71"}:           "checksum mismatch",
+		{"index 1 ", "index 2 0 "}: "format version 2",
+		{"index 1", "index 2"}:     "checksum mismatch",
+		{"index", "page"}:          "does not start with the header",
+		{"70", "71"}:               "checksum mismatch",
 	} {
 		_, err := DecodeIndex([]byte(strings.ReplaceAll(string(content), change[0], change[1])))
 		if !IsDamage(err) || !strings.Contains(err.Error(), want) {
@@ -158,8 +159,8 @@ func TestEveryFlippedBitOfADocumentIsDetected(t *testing.T) {
 		testutil.Must(t, err)
 		for bit := range 8 * len(content) {
 			content[bit/8] ^= 1 << (bit % 8)
-			if DecodeDocument("index", content, new(int)) == nil {
-				t.Fatalf("%q is accepted", content)
+			if err := DecodeDocument("index", content, new(int)); !IsDamage(err) {
+				t.Fatalf("%q got the error %v, want damage", content, err)
 			}
 			content[bit/8] ^= 1 << (bit % 8)
 		}
