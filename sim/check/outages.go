@@ -70,10 +70,12 @@ func (c *Cluster) lostLastReplicas(p history.Partition) bool {
 }
 
 // noteInSync updates everInSync. As in Kafka, a replica whose node is fenced at the creation of a
-// partition is not eligible until it has joined the ISR.
+// partition is not eligible until it has joined the ISR. If the first leader leaves in the batch that creates
+// the partition, no node reports epoch 0, and the ELR has the first ISR.
 func (v *View) noteInSync(line guest.Line) {
 	key := history.Partition{Topic: line.TopicID, Index: line.Partition}
-	if ever, known := v.everInSync[key]; known || line.PartitionEpoch == 0 && line.TopicID != "" {
+	isFirst := line.PartitionEpoch == 0 || line.PartitionEpoch == 1 && len(line.ISR) == 0
+	if ever, known := v.everInSync[key]; known || isFirst && line.TopicID != "" {
 		v.everInSync[key] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(ever, line.ISR, line.ELR))))
 	}
 }
